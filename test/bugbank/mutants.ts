@@ -35,6 +35,7 @@ import { PREFIX_MUTANTS } from './mutants/prefixes.js';
 import { KUBERNETES_MUTANTS } from './mutants/kubernetes.js';
 import { KEY_EVENT_MUTANTS } from './mutants/key-events.js';
 import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
+import { LOG_FOUNDING_MUTANTS } from './mutants/log-founding.js';
 import { FUNCTION_MUTANTS } from './mutants/functions.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
@@ -116,6 +117,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LARGE_COMMAND_MUTANTS,
   ...DOWNTIME_MUTANTS,
   ...NARROWING_MUTANTS,
+  ...LOG_FOUNDING_MUTANTS,
   ...DAMAGE_MUTANTS,
   ...OVERLAP_MUTANTS,
   ...NET_EFFECT_MUTANTS,

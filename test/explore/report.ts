@@ -78,6 +78,7 @@ function describeBounds(scenario: Scenario): string[] {
 
 function describeStart(scenario: Scenario): string {
   const { memberCount, flexibleQuorum, joining, lagging, firstEntries } = scenario;
+  if (scenario.isFounding === true) return `${memberCount} members are blank.`;
   const parts = [`n1 leads ${memberCount} members`];
   if (flexibleQuorum !== undefined) {
     const { readQuorumSize, writeQuorumSize } = flexibleQuorum;

@@ -12,6 +12,9 @@ export const TRANSFERS: readonly MessageKind[] = ['decidedRequest', 'decidedEntr
 /** What a scenario has unless it says otherwise. */
 export const USUAL = { memberCount: 3, firstEntries: 0, lost: HINTS };
 
+/** Blank servers of the log library. The other scenarios begin with a quorum, as the nodes do. */
+export const FOUNDING = { ...USUAL, isFounding: true };
+
 export function to(...members: number[]): NextMembers {
   return { members };
 }

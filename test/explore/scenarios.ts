@@ -6,7 +6,7 @@
  */
 
 import type { Scenario } from './model/scenario.js';
-import { HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
+import { FOUNDING, HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
 import { SMALL_SCENARIOS } from './small-scenarios.js';
 
 export const SCENARIOS = {
@@ -92,6 +92,37 @@ export const SCENARIOS = {
     },
     survivors: [[2]],
     changes: [to(2)],
+  },
+  founding: {
+    ...FOUNDING,
+    tier: 'quick',
+    summary: 'A server founds a cluster and writes its first entry, with heartbeats',
+    may: { lead: { 1: 1 }, append: { 1: 1 } },
+    lost: [...REJECTIONS, ...TRANSFERS],
+  },
+  'founder-crash': {
+    ...FOUNDING,
+    tier: 'quick',
+    summary: 'The first leader loses power at any step of the founding',
+    may: { lead: { 1: 1 }, append: { 1: 1 }, crash: { 1: 1 } },
+  },
+  'founding-crash': {
+    ...FOUNDING,
+    tier: 'quick',
+    summary: 'The leader and a follower lose power at any steps of the founding',
+    may: { lead: { 1: 1 }, crash: { 1: 1, 3: 1 } },
+  },
+  'founding-rivals': {
+    ...FOUNDING,
+    tier: 'standard',
+    summary: 'Two servers compete to found a cluster, and to write its first entry',
+    may: { lead: { 1: 1, 2: 1 }, append: { 1: 1, 2: 1 } },
+  },
+  'founding-takeover': {
+    ...FOUNDING,
+    tier: 'standard',
+    summary: 'The first leader loses power at any step, and another server takes the founding over',
+    may: { lead: { 1: 1, 2: 1 }, crash: { 1: 1 } },
   },
   'leader-crash': {
     ...USUAL,

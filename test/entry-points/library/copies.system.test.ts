@@ -333,7 +333,12 @@ describe('entries in memory', () => {
 
   it('agree between servers that compare them by identity', () => {
     const options = { configurationId: 1, pid: 2, peers: [1, 3], isEqualEntry: Object.is };
-    const server = new OmniPaxos({ ...options, trustsEmptyStorage: true }, new MemoryStorage());
+    const storage = new MemoryStorage();
+    storage.submit([
+      { kind: 'setPromise', ballot: BALLOT },
+      { kind: 'setAcceptedRound', ballot: BALLOT },
+    ]);
+    const server = new OmniPaxos(options, storage);
     const entries = [object(1), object(2)];
     for (const decidedIdx of [1, 2]) {
       const slice = { firstIdx: 0, entries: entries.slice(0, decidedIdx) };

@@ -26,14 +26,9 @@ interface Host {
   isOff?: boolean;
 }
 
-export interface RunOptions {
-  readonly trustsEmptyStorage?: boolean;
-}
-
 export class EmptyingRun {
   readonly counts = { emptiedFirst: 0, emptiedJoiner: 0, refusals: 0, changes: 0 };
   readonly #library: Library;
-  readonly #options: RunOptions;
   readonly #prng: Prng;
   readonly #hosts = new Map<number, Host>();
   readonly #inFlight = new Map<number, Sent[]>();
@@ -45,15 +40,15 @@ export class EmptyingRun {
   #configurationId = 1;
   #cut = new Set<number>();
   #isEmptied = false;
+  #hadReadyLeader = false;
   #now = 0;
 
-  constructor(library: Library, seed: number, options: RunOptions = {}) {
+  constructor(library: Library, seed: number) {
     const prng = (this.#prng = new Prng(seed));
     const firstCount = prng.pick([3, 3, 3, 5]);
     // A short run has its faults around the founding.
     const isShort = prng.chance(0.4);
     this.#library = library;
-    this.#options = options;
     this.#members = [1, 2, 3, 4, 5].slice(0, firstCount);
     this.#settings = {
       firstCount,
@@ -76,9 +71,10 @@ export class EmptyingRun {
   run() {
     for (const pid of this.#members) this.#add(pid);
     while (this.#isFaulty) this.#tick();
-    // A cluster that has decided nothing may need the server that was emptied.
-    if (this.#log.length === 0 && this.#isEmptied) return;
-    if (this.#log.length > 0) this.#leaveQuorum();
+    // Until its first leader is ready, a cluster may need the server that was emptied.
+    const isFounded = this.#hadReadyLeader || this.#log.length > 0;
+    if (!isFounded && this.#isEmptied) return;
+    if (isFounded) this.#leaveQuorum();
     const firstId = this.#appended.length;
     while (![...this.#decidedIds].some((id) => id >= firstId)) {
       assert(this.#now < this.#settings.faultyTicks + MAX_CALM_TICKS, 'a quorum goes on deciding');
@@ -119,7 +115,6 @@ export class EmptyingRun {
     host.server = config.build(host.storage, {
       clusterName: clusterName!,
       isJoining: pid > firstCount,
-      ...(this.#options.trustsEmptyStorage === true && { trustsEmptyStorage: true }),
     });
     host.readIdx = 0;
     if (this.#prng.chance(pid === victim ? 0.5 : 0.1)) host.server.tryBecomeLeader();
@@ -171,6 +166,7 @@ export class EmptyingRun {
 
   #step(host: Host, server: current.NamedOmniPaxos<unknown>) {
     const prng = this.#prng;
+    this.#hadReadyLeader ||= server.getCurrentLeader()?.isReady === true;
     server.tick();
     if (this.#now >= this.#settings.appendsFrom && prng.chance(0.1)) this.#append(server);
     if (host.storage instanceof CrashingStorage && prng.chance(0.6))
@@ -237,15 +233,11 @@ function attempt(call: () => void) {
 }
 
 /** Returns what has failed in the runs of these seeds, and the sums of their counts. */
-export function sweepRuns(
-  library: Library,
-  seeds: readonly [number, number],
-  options?: RunOptions,
-) {
+export function sweepRuns(library: Library, seeds: readonly [number, number]) {
   const failures: string[] = [];
   const counts: Record<string, number> = {};
   for (let [seed] = seeds; seed <= seeds[1]; seed++) {
-    const run = new EmptyingRun(library, seed, options);
+    const run = new EmptyingRun(library, seed);
     try {
       run.run();
     } catch (error) {

@@ -18,11 +18,11 @@ describe('a server without a name warns once', () => {
   ])(
     'of a peer with %s, even if its header names no configuration',
     async (_, settings, pid, text) => {
-      const cluster = new Programs({ ...UNNAMED, trustsEmptyStorage: true });
+      const cluster = new Programs(UNNAMED);
       cluster.serialise = (message) => withHeader(message, { configuration: undefined });
       for (const each of [1, 2, 3]) cluster.start(each, each === 1 ? settings : {});
       await cluster.run(50 * TIMEOUT);
-      expect(warningsOf(pid)).toEqual(once(text));
+      expect(warningsOf(pid).filter((warning) => warning.includes(text))).toHaveLength(1);
     },
   );
 

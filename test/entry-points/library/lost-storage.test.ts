@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
+import type { Header } from '../../../src/core/entry-points/library/message-header.js';
 import * as library from '../../../src/core/index.js';
 import { sweep } from '../../support/sweep.js';
 import { CrashingStorage } from './crashing-storage.js';
 import { sweepRuns } from './emptying-run.js';
-import { Network, THREE, withHeader } from './network.js';
+import { Network, THREE, UNGUARDED, withHeader } from './network.js';
 import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
 
 const warnings = collectWarnings();
-const TRUSTING = { trustsEmptyStorage: true };
 const LOST = { code: 'OMNIKV_DATA_MISSING' };
 
 describe('a first member that has lost its storage (Z17)', () => {
@@ -23,12 +23,19 @@ describe('a first member that has lost its storage (Z17)', () => {
   it.each([undefined, 'shop'])('stops before it votes (clusterName: %s)', (clusterName) => {
     const network = afterLoss({ clusterName });
     expect(network.errors.get(2)).toMatchObject(LOST);
-    expect(network.errors.get(2)!.suggestions.join()).toMatch(/trustsEmptyStorage.*replaced/);
+    expect(network.errors.get(2)!.suggestions.join()).toMatch(/rescue: .*lost/);
     expect(network.cut().run().logOf(3).slice(0, 2)).toEqual(['a', 'paid']);
   });
 
-  it('replaces a decided entry if it is trusted, which is the control', () => {
-    expect(afterLoss(TRUSTING).logOf(3)).toEqual(['a', 'cancelled']);
+  it('stops even with trustsEmptyStorage, which only warns', () => {
+    const network = afterLoss({ trustsEmptyStorage: true });
+    expect(network.errors.get(2)).toMatchObject(LOST);
+    expect(network.cut().run().logOf(3).slice(0, 2)).toEqual(['a', 'paid']);
+    expect(warnings).toContainEqual(expect.stringContaining('trustsEmptyStorage has no effect'));
+  });
+
+  it('replaces a decided entry in the bare protocol, which is the control', () => {
+    expect(afterLoss({ library: UNGUARDED }).logOf(3)).toEqual(['a', 'cancelled']);
   });
 
   it('stops in an idle cluster, even one without entries', () => {
@@ -64,7 +71,8 @@ describe('a first member that has lost its storage (Z17)', () => {
     const { follower } = network.run();
     network.write(1, 'paid');
     const replayed = seen.filter(
-      ({ body }) => body.kind === 'prepare' || body.kind === 'acceptSync',
+      ({ body, header }) =>
+        (body.kind === 'prepare' && !(header as Header).isFounded) || body.kind === 'acceptSync',
     );
     const acceptedRoundAfter = (change: (runId: number) => object) => {
       const server = network.startEmpty(follower);
@@ -84,25 +92,19 @@ describe('a new cluster', () => {
     for (const pid of [1, 2]) network.start(pid);
     expect(network.write(1, 'a').run().logOf(1)).toEqual([]);
     const warning = expect.stringMatching(
-      /no answer from server 3\..*trustsEmptyStorage.*replaced/,
+      /no answer from server 3\..*create the cluster again.*lost/,
     );
     expect(warnings).toEqual([warning, warning]);
     network.start(3);
     expect(network.run().logOf(3)).toEqual(['a']);
   });
 
-  it('goes on with a quorum as soon as its first leader was ready', () => {
-    const network = new Network();
-    for (const pid of THREE) network.start(pid);
-    while (
-      ![...network.running.values()].some(
-        (server) => server.isSynchronised && server.status().isServing,
-      )
-    )
-      network.run(1);
-    network.running.delete(network.run(1).leader);
-    const { leader } = network.run();
-    expect(network.write(leader, 'a').logOf(leader)).toEqual(['a']);
+  it('starts without that member if it is created again as the warning says, and can add it later', () => {
+    const members = [1, 2];
+    const network = Network.of(members).write(1, 'a');
+    network.start(3, { members, isJoining: true });
+    network.run().at(network.leader).reconfigure({ members: THREE });
+    expect(network.run().write(3, 'b').logOf(3)).toEqual(['a', 'b']);
   });
 
   it.each([
@@ -123,71 +125,6 @@ describe('a new cluster', () => {
     for (const pid of [2, 3]) network.start(pid).append('bob');
     network.run();
     expect(THREE.map((pid) => network.logOf(pid))).toEqual([['ann'], [], []]);
-  });
-});
-
-describe('trustsEmptyStorage is a way on', () => {
-  it.each([undefined, 'shop'])(
-    'if one of two members is emptied (clusterName: %s)',
-    (clusterName) => {
-      const start = { members: [1, 2], clusterName };
-      const network = Network.of([1, 2], start).write(1, 'a');
-      network.startEmpty(2, start);
-      expect(network.run().errors.get(2)).toMatchObject(LOST);
-      for (const pid of [1, 2]) network.start(pid, { ...start, ...TRUSTING });
-      network.run().write(2, 'b');
-      for (const pid of [1, 2]) network.start(pid, start);
-      expect(network.run().write(1, 'c').logOf(2)).toEqual(['a', 'b', 'c']);
-    },
-  );
-
-  it('if the emptied one of two members had joined later', () => {
-    const network = Network.of([1]).write(1, 'a');
-    const start = { members: [1], isJoining: true };
-    network.start(2, start);
-    network
-      .run()
-      .at(1)
-      .reconfigure({ members: [1, 2] });
-    network.run().startEmpty(2, start);
-    expect(network.run().errors.get(2)).toMatchObject(LOST);
-    network.start(2, { ...start, ...TRUSTING });
-    expect(network.run().write(2, 'b').logOf(2)).toEqual(['a', 'b']);
-  });
-
-  it('if the emptied one of two members was the only first member', () => {
-    const network = Network.of([1]).write(1, 'a');
-    const joining = { members: [1], isJoining: true };
-    network.start(2, joining);
-    network
-      .run()
-      .at(1)
-      .reconfigure({ members: [1, 2] });
-    network.run().startEmpty(1, { members: [1], ...TRUSTING });
-    expect(network.run().errors.get(1)!.suggestions.at(-1)).toContain('other members as peers');
-    network.startEmpty(1, { members: [2], isJoining: true, ...TRUSTING });
-    network.start(2, { ...joining, ...TRUSTING });
-    expect(network.run().write(1, 'b').logOf(1)).toEqual(['a', 'b']);
-  });
-
-  it('if two of three have founded the cluster, one of them dies, and the third starts', () => {
-    const network = new Network();
-    for (const pid of [1, 2]) network.start(pid, TRUSTING);
-    network.run().write(1, 'a').running.delete(2);
-    for (const pid of [1, 3]) network.start(pid);
-    expect(network.run().errors.get(3)).toMatchObject(LOST);
-    for (const pid of [1, 3]) network.start(pid, TRUSTING);
-    expect(network.run().write(3, 'b').logOf(3)).toEqual(['a', 'b']);
-  });
-
-  it('if a founded cluster without entries restarts with two of three', () => {
-    const network = Network.of(THREE);
-    network.running.delete(3);
-    for (const pid of [1, 2]) network.start(pid);
-    expect(network.run().write(1, 'a').logOf(1)).toEqual([]);
-    for (const pid of [1, 2]) network.start(pid, TRUSTING);
-    network.run().write(1, 'b').start(3);
-    expect(network.run().logOf(3)).toEqual(['b']);
   });
 });
 
@@ -219,8 +156,8 @@ describe('a server that has joined, and then lost its storage (Z18)', () => {
     expect(network.logOf(2)).toEqual(['a', 'paid']);
   });
 
-  it('fetches the log again if it is trusted, which is the control', () => {
-    expect(afterLoss(TRUSTING).logOf(3)).toEqual(['a']);
+  it('fetches the log again in the bare protocol, which is the control', () => {
+    expect(afterLoss({ library: UNGUARDED }).logOf(3)).toEqual(['a']);
   });
 
   it('stops even if it has been removed since', () => {
@@ -309,7 +246,7 @@ describe('random runs with an emptied server, a JSON network and changes of memb
     },
   );
 
-  it('fork if the servers trust an empty storage, which is the control', () => {
-    expect(sweepRuns(library, [40, 41], TRUSTING).failures.join()).toContain('forks');
+  it('fork in the bare protocol, which is the control', () => {
+    expect(sweepRuns(UNGUARDED, [1, 400]).failures.join()).toContain('forks');
   });
 });

@@ -1,10 +1,13 @@
 /** Servers on a network that delivers at once. A server that throws leaves, as its process would. */
 
 import * as current from '../../../src/core/index.js';
+import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
 import type { Library } from './emptying-run.js';
 import { TIMEOUT, type Sent } from './programs.js';
 
 export const THREE = [1, 2, 3];
+/** The bare protocol, in which an empty storage votes. */
+export const UNGUARDED = { ...current, OmniPaxosConfig } as unknown as Library;
 
 interface Start extends current.BuildOptions<unknown>, Partial<current.ClusterOptions> {
   readonly members?: readonly number[];

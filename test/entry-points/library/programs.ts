@@ -24,7 +24,6 @@ export interface Settings {
   readonly paddingBytes?: number;
   readonly config?: Partial<OmniPaxosConfigOptions>;
   readonly isJoining?: boolean;
-  readonly trustsEmptyStorage?: boolean;
   readonly storage?: Storage<unknown>;
 }
 
@@ -79,7 +78,6 @@ export class Program {
       clusterName: clusterName!,
       snapshots: everyEntries === undefined ? undefined : snapshots,
       isJoining,
-      trustsEmptyStorage: settings.trustsEmptyStorage,
       logger: { info: log, warn: log, error: log },
     });
   }

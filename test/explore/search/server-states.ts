@@ -19,10 +19,11 @@ export type StepId = number;
 
 export interface ServerState extends Observed {
   readonly id: number;
-  /** Equal for states that differ only in their past, that is, in `used` and `decided`. */
+  /** Equal for states that differ only in their past, that is, in `used`, `decided` and `wasReady`. */
   readonly instanceId: number;
   readonly origin: { readonly state: ServerState; readonly input: Input } | undefined;
   readonly used: Readonly<Record<Action, number>>;
+  readonly wasReady: boolean;
   readonly log: readonly Entry[];
   /** The steps other than messages that the scenario allows this server now. */
   readonly ownSteps: readonly StepId[];
@@ -158,13 +159,13 @@ export class ServerStates {
   }
 
   #stateOf(server: Server, origin: ServerState['origin']): ServerState {
-    const { pid, decided, durable, used } = server;
+    const { pid, decided, durable, used, wasReady } = server;
     const fingerprint = fingerprintOf(server);
     let instanceId = this.#instanceIds.get(fingerprint);
     if (instanceId === undefined) {
       this.#instanceIds.set(fingerprint, (instanceId = this.#instanceIds.size));
     }
-    const key = `${instanceId} ${Object.values(used).join('')} ${JSON.stringify(decided)}`;
+    const key = `${instanceId} ${Object.values(used).join('')} ${JSON.stringify(decided)} ${wasReady}`;
     const known = this.#byKey.get(key);
     if (known !== undefined) return known;
 
@@ -178,6 +179,7 @@ export class ServerStates {
       pid,
       used: { ...used },
       decided,
+      wasReady,
       durable,
       log: server.disk.latest.entries,
       ownSteps: [...idsOf(actionsOf(scenario, server)), ...prompts],

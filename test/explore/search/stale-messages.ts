@@ -15,7 +15,8 @@ import type { Entry } from '../model/inputs.js';
 import type { Server } from '../model/server.js';
 
 /** The caller must have checked that the message does not change the server now. */
-export function isStale({ configurationId, from, body }: Message<Entry>, server: Server): boolean {
+export function isStale(message: Message<Entry>, server: Server): boolean {
+  const { configurationId, from, body, isFounded } = message;
   // No crash can take the server below these values.
   const floor = server.disk.isSlow ? server.disk.durable.state : server.node._log;
   const leadership = server.participant?._leadership;
@@ -52,6 +53,8 @@ export function isStale({ configurationId, from, body }: Message<Entry>, server:
         body.progress === undefined || isKnown(body.progress.ballot, 0, body.progress.decidedIdx)
       );
     case 'promise':
+      // A restarted server still notes that the sender has stored the founding.
+      return hasLed(body.ballot) && !(isFounded === true && server.mayRestart);
     case 'readConfirmation':
       return hasLed(body.ballot);
     case 'accepted':

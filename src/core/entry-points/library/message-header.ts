@@ -8,6 +8,7 @@ import type { Configuration } from '../../base/membership.js';
 import type { Ballot, LogIndex } from '../../logic/omnipaxos/model/ballot.js';
 import {
   count,
+  flag,
   inside,
   laterBallot,
   optional,
@@ -27,6 +28,8 @@ export interface Header {
   readonly configuration?: Configuration | undefined;
   /** Lets the receiver tell whether the two logs have forked (P14). */
   readonly summary?: LogSummary | undefined;
+  /** In a Prepare or Promise: whether the sender has stored that the cluster is founded (Z26). */
+  readonly isFounded?: boolean | undefined;
   /** Accompanies an AcceptSync and a leader's heartbeat. omnikv 0.11.0 sends none, and ignores `Forward.ballot`. */
   readonly leadership?: Leadership | undefined;
   readonly forward?: Forward | undefined;
@@ -99,9 +102,10 @@ const checkHeader = optional(
         decidedIdx: count,
         firstIdx: count,
         digests: satisfying((value) => Array.isArray(value) && value.every(Number.isSafeInteger)),
-        seesFork: optional(satisfying((value) => typeof value === 'boolean')),
+        seesFork: optional(flag),
       }),
     ),
+    isFounded: optional(flag),
     leadership: optional(
       inside<Leadership>({ ballot: laterBallot, adoptedIdx: count, firstBallot: laterBallot }),
     ),

@@ -7,12 +7,19 @@ import { headerOf, isFrequent, type Header } from './message-header.js';
 import type { ClusterMessage } from './named/control-messages.js';
 import { ignoringWarning, memberDifference } from './named/handshake.js';
 import type { ServerContext } from './named/server-context.js';
+import type { LossAdvice } from './rescue.js';
 
-/** The kinds of message after which a server is no longer blank. */
-const FILLING: ReadonlySet<string> = new Set(['acceptSync', 'decidedEntries', 'snapshotOffer']);
+/** The kinds of message after which a server may no longer be blank. */
+const FILLING: ReadonlySet<string> = new Set([
+  'promise',
+  'acceptSync',
+  'decidedEntries',
+  'snapshotOffer',
+]);
 
 export class PeerFilter<T> {
   readonly #context: ServerContext<T>;
+  readonly #advice: LossAdvice;
   /** The servers whose latest message of an infrequent kind has passed. */
   readonly #admitted = new Set<Pid>();
   /** The run of each server that has been heard. */
@@ -21,8 +28,9 @@ export class PeerFilter<T> {
   /** The identity that this server adopts once it is no longer blank. */
   #heardLogId: string | undefined;
 
-  constructor(context: ServerContext<T>) {
+  constructor(context: ServerContext<T>, advice: LossAdvice) {
     this.#context = context;
+    this.#advice = advice;
     this.#logId = context.storage.logId;
   }
 
@@ -43,8 +51,10 @@ export class PeerFilter<T> {
     if (isFrequent(body.kind)) return this.isAdmitted(from);
     const header = headerOf(message);
     if (body.kind === 'proposalForward') return this.isAdmitted(from);
-    if (this.#hasLostStopSign(header))
-      this.#context.server.haltWith(lostStopSign(this.#context.pid, from));
+    if (this.#hasLostStopSign(header)) {
+      this.#advice.note(header);
+      this.#context.server.haltWith(lostStopSign(this.#context.pid, from, this.#advice));
+    }
     const difference = this.#differenceTo(header);
     if (difference !== undefined) {
       this.#admitted.delete(from);
@@ -52,6 +62,7 @@ export class PeerFilter<T> {
       return false;
     }
     this.#admitted.add(from);
+    this.#advice.note(header);
     this.#runIds.set(from, header.runId);
     this.#heardLogId = header.logId ?? this.#heardLogId;
     return !FILLING.has(body.kind) || !this.#couldHideLoss(header);
@@ -95,20 +106,19 @@ export class PeerFilter<T> {
 
   /** A message that was meant for an earlier run must not fill a blank storage (Z19). */
   #couldHideLoss({ toRunId, configuration }: Header): boolean {
-    const { pid, runId, server, trustsEmptyStorage } = this.#context;
-    if (trustsEmptyStorage || !server.isBlank) return false;
+    const { pid, runId, server } = this.#context;
+    if (!server.isBlank) return false;
     const isJoining = server.getConfiguration() === undefined;
     return toRunId !== runId || (isJoining && pid <= (configuration?.lastPid ?? 0));
   }
 }
 
-function lostStopSign(pid: Pid, peer: Pid): OmnikvError {
+function lostStopSign(pid: Pid, peer: Pid, advice: LossAdvice): OmnikvError {
   const message = `server ${pid} has begun a log of its own, but server ${peer} shows that its cluster has more members, so its storage was lost`;
   const suggestions = [
     'Start this server on its own latest storage. The cluster has none of the entries in the new log.',
     'If that storage is lost, start a server with isJoining and a pid above all earlier ones, and replace this one with reconfigure.',
-    'If the others have no quorum, give this server an empty storage, isJoining and the other members as peers, and build every running ' +
-      'server once with trustsEmptyStorage. Decided entries that only the lost storage and stopped servers hold are then replaced.',
+    advice.withoutQuorum,
   ];
   return new OmnikvError('OMNIKV_DATA_MISSING', message, { suggestions });
 }

@@ -11,8 +11,9 @@
  * narrowed too. The caller must rule that out.
  */
 
-import { meetsEveryQuorum, type Configuration } from '../../base/membership.js';
+import { meetsEveryQuorum, type Configuration, type Membership } from '../../base/membership.js';
 import type { ConfigurationId, Pid } from './model/ballot.js';
+import type { Survivors } from './model/options.js';
 
 export class Narrowing {
   /** The last survivors that this server has accepted. It keeps them after the narrowing ends. */
@@ -60,6 +61,16 @@ export class Narrowing {
   tick(): boolean {
     return this.#leftTicks > 0 && --this.#leftTicks === 0;
   }
+}
+
+/** Returns the survivors of a rescue in ascending order, if they are members of this configuration (Z27). */
+export function rescuersOf(
+  { configurationId, members }: Membership,
+  survivors: Survivors | undefined,
+): readonly Pid[] | undefined {
+  if (survivors?.configurationId !== configurationId) return undefined;
+  const { pids } = survivors;
+  return pids.every((pid) => members.includes(pid)) ? pids.toSorted((a, b) => a - b) : undefined;
 }
 
 export function isSameSet(some: readonly Pid[], others: readonly Pid[]): boolean {

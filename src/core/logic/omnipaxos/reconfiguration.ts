@@ -32,6 +32,8 @@ export interface ProposerState {
   /** True if this server leads and its log already ends in a stop sign. */
   readonly isEnding: boolean;
   readonly acceptedIdx: LogIndex;
+  /** True in a rescue of the library, whose leader can append no other entry first (Z27). */
+  readonly mayEndEmptyLog?: boolean | undefined;
   /** Whether the server has responded recently and has nearly caught up with the decided log. */
   readonly hasLearned: (pid: Pid) => boolean;
 }
@@ -54,7 +56,7 @@ export function checkNextMembers(
     throw refusal('OMNIKV_NOT_LEADER', 'only a serving leader can change the members');
   // A stop sign must not be the first entry. The application reserves that one for the limits that
   // it needs to apply any other (C3).
-  if (state.acceptedIdx === 0)
+  if (state.acceptedIdx === 0 && state.mayEndEmptyLog !== true)
     throw refusal('OMNIKV_INVALID_INPUT', 'the log is empty', ['Append an entry first.']);
   checkForm(next);
   if (state.survivors !== undefined && !isSameSet(state.survivors, next.members)) {

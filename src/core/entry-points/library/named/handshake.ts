@@ -11,7 +11,6 @@
 import { OmnikvError } from '../../../base/errors.js';
 import { differenceOf, type Configuration } from '../../../base/membership.js';
 import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import { EMPTY_STORAGE_ADVICE } from '../../../logic/omnipaxos/roles/founding.js';
 import type { Hello, HelloReply, ServerReport } from './control-messages.js';
 import { entryDigest } from './entry-digest.js';
 import { Peer } from './peer.js';
@@ -180,12 +179,11 @@ export class Handshake<T> {
     if (isFirstOfMember && this.#startEndsAtTick === Infinity)
       this.#startEndsAtTick = nowTicks() + START_ROUNDS * timeoutTicks;
     if (otherRunIdx <= this.#startIdx) return;
-    if (this.#startIdx === 0 && this.#context.trustsEmptyStorage) return;
     if (isFirstOfMember && nowTicks() < this.#startEndsAtTick) {
       const message =
         `server ${pid} started with ${this.#startIdx} decided entries, but server ${peer.pid} knows that it had stored ${otherRunIdx}: ` +
         'its storage was emptied, is an older copy or has lost writes, or two servers have this pid';
-      const suggestions = server.isBlank ? EMPTY_STORAGE_ADVICE : OLDER_STORAGE_ADVICE;
+      const suggestions = server.isBlank ? this.#context.lossAdvice() : OLDER_STORAGE_ADVICE;
       server.haltWith(new OmnikvError('OMNIKV_DATA_MISSING', message, { suggestions }));
     }
     warn(

@@ -9,7 +9,8 @@ export interface ServerContext<T> {
   readonly pid: Pid;
   /** A random number that identifies this server from its start until it exits. */
   readonly runId: number;
-  readonly trustsEmptyStorage: boolean;
+  /** Returns the suggestions for the error of a server that has lost its storage. */
+  readonly lossAdvice: () => readonly string[];
   readonly server: OmniPaxos<T>;
   readonly storage: Storage<T>;
   readonly stopSigns: StopSigns<T>;

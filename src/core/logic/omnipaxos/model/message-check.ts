@@ -38,7 +38,7 @@ const ITSELF = '';
 
 export const count: Check = (value) => (isCount(value) ? undefined : ITSELF);
 export const pid: Check = (value) => (isPid(value) ? undefined : ITSELF);
-const flag: Check = (value) => (typeof value === 'boolean' ? undefined : ITSELF);
+export const flag: Check = (value) => (typeof value === 'boolean' ? undefined : ITSELF);
 
 /** Rejects a ballot of a later configuration, which would beat every ballot of this one (E1). */
 const ballotConfiguration: Check = (value, { configurationId }) =>
@@ -127,7 +127,7 @@ export function messageCheck(
       inside<Readonly<Record<string, unknown>>>(shape),
     ]),
   );
-  const checkMessage = inside<Omit<Message<unknown>, 'header' | 'summary'>>({
+  const checkMessage = inside<Omit<Message<unknown>, 'header' | 'summary' | 'isFounded'>>({
     configurationId: count,
     from: pid,
     to: pid,

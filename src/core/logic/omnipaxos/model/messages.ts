@@ -259,4 +259,11 @@ export interface Message<T> {
    * @internal
    */
   readonly summary?: LogSummary | undefined;
+  /**
+   * Set on a Prepare or Promise of the library, which carries it in the header: whether the sender has
+   * stored that the cluster is founded.
+   *
+   * @internal
+   */
+  readonly isFounded?: boolean | undefined;
 }

@@ -28,6 +28,7 @@ interface OutboxOptions<T> {
     'lastPosition' | 'ownBallotPosition' | 'fetchedPosition' | 'durablePosition'
   >;
   readonly summaryFor?: ((to: Pid, body: MessageBody<T>) => LogSummary | undefined) | undefined;
+  readonly isFoundedFor?: ((body: MessageBody<T>) => boolean | undefined) | undefined;
 }
 
 /** The messages that are repeated until they are answered, and that carry or fetch entries. */
@@ -63,12 +64,15 @@ export class Outbox<T> {
 
   send(to: Pid, body: MessageBody<T>): void {
     const { configurationId } = this;
-    const { pid, summaryFor } = this.#options;
+    const { pid, summaryFor, isFoundedFor } = this.#options;
     const after = this.#positionOf(WAITS_FOR[body.kind]);
     if (isRetried(body)) this.#dropSuperseded(to, body, after);
-    const message = { configurationId, from: pid, to, body };
+    let message: Message<T> = { configurationId, from: pid, to, body };
     const summary = summaryFor?.(to, body);
-    this.#held.push({ after, message: summary === undefined ? message : { ...message, summary } });
+    if (summary !== undefined) message = { ...message, summary };
+    const isFounded = isFoundedFor?.(body);
+    if (isFounded !== undefined) message = { ...message, isFounded };
+    this.#held.push({ after, message });
     this.#minAfter = Math.min(this.#minAfter, after);
   }
 

@@ -1,0 +1,175 @@
+/**
+ * The option `rescue`, with which the survivors of a cluster go on without a quorum (Z27).
+ *
+ * They narrow their configuration, and decide a stop sign that names only themselves. The option names
+ * that configuration and the identity of the log, so it does nothing afterwards, or in a cluster that
+ * is created again. It does nothing on any other server either, so an emptied one still never votes.
+ */
+
+import { errorIdOf, OmnikvError } from '../../base/errors.js';
+import { isObject } from '../../base/json.js';
+import { rejectUnknownOptions } from '../../base/unknown-options.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
+import { isPid } from '../../logic/omnipaxos/model/message-check.js';
+import type { Survivors } from '../../logic/omnipaxos/model/options.js';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
+import { isBlank } from '../../logic/omnipaxos/roles/founding.js';
+import { mistake } from './argument-checks.js';
+import { headerOf, type Header } from './message-header.js';
+import type { ClusterMessage } from './named/control-messages.js';
+import type { ServerContext } from './named/server-context.js';
+
+/** Lets the servers that still have their storage go on without a quorum, as the only members. */
+export interface RescueOptions {
+  /** The log and its configuration, as the error of a server with an empty storage prints them. */
+  readonly log: string;
+  /** The members that still have their storage. All of them must run with the same option. */
+  readonly survivors: readonly Pid[];
+}
+
+/** The survivors listen for the other members for this many election timeouts before they remove them. */
+const LISTENING_TIMEOUTS = 5;
+/** A rescue that takes this many election timeouts lacks a survivor. */
+const WARNING_TIMEOUTS = 20;
+const LOG_NAME = /^(?<identity>[0-9a-f]{8})\.c(?<configurationId>[1-9]\d*)$/;
+
+/** A log that was founded by an early release has no identity. Every log that is created now has one. */
+function identityOf(logId: string | undefined): string {
+  return (logId ?? '00000000').slice(0, 8);
+}
+
+/** Validates the option, and returns undefined unless this server is one of its survivors. */
+export function survivorsOf(
+  rescue: RescueOptions | undefined,
+  pid: Pid,
+  storage: Storage<unknown>,
+): Survivors | undefined {
+  if (rescue === undefined) return undefined;
+  if (!isObject(rescue)) throw mistake('rescue must be an object with log and survivors');
+  rejectUnknownOptions('rescue', rescue, ['log', 'survivors']);
+  const { identity, configurationId } = LOG_NAME.exec(String(rescue.log))?.groups ?? {};
+  if (identity === undefined)
+    throw mistake('rescue.log must be the value that a server with an empty storage prints');
+  const pids: readonly Pid[] = Array.isArray(rescue.survivors) ? [...rescue.survivors] : [];
+  if (pids.length === 0 || !pids.every(isPid) || new Set(pids).size < pids.length)
+    throw mistake('rescue.survivors must be a list of distinct pids');
+  if (storage.setLogId === undefined)
+    throw mistake(
+      'rescue needs a storage with logId and setLogId, to tell this log from a later one',
+    );
+  if (!pids.includes(pid) || isBlank(storage.state()) || identity !== identityOf(storage.logId))
+    return undefined;
+  return { configurationId: Number(configurationId), pids };
+}
+
+export class Rescue<T> {
+  readonly #context: ServerContext<T>;
+  readonly #survivors: Survivors | undefined;
+  #ticks = 0;
+
+  constructor(context: ServerContext<T>, survivors: Survivors | undefined) {
+    this.#context = context;
+    this.#survivors = survivors;
+    if (!this.isActive) context.warn(this.#inactiveWarning());
+  }
+
+  get isActive(): boolean {
+    return this.#survivors !== undefined && this.#context.server.isNarrowed;
+  }
+
+  #inactiveWarning(): string {
+    const { server, storage } = this.#context;
+    const own = { logId: storage.logId, configuration: server.getConfiguration() };
+    const state = server.isBlank
+      ? 'an empty storage'
+      : `the log '${logName(own)}' and the members ${own.configuration?.members.join(', ') ?? 'of a joiner'}`;
+    return `the option rescue has no effect on this server, which has ${state}. Remove the option once the rescue is over`;
+  }
+
+  tick(): void {
+    if (!this.isActive) return;
+    const { server, timeoutTicks, warn } = this.#context;
+    const members = this.#survivors!.pids;
+    this.#ticks += 1;
+    if (this.#ticks === WARNING_TIMEOUTS * timeoutTicks)
+      warn(
+        `it serves nothing until all the survivors ${members.join(', ')} run with the same option rescue. To give up the rescue, remove the option from all of them`,
+      );
+    if (this.#ticks < LISTENING_TIMEOUTS * timeoutTicks || server.status().role !== 'leader')
+      return;
+    try {
+      server.reconfigure({ members });
+    } catch (error) {
+      if (!PASSING_REFUSALS.has(errorIdOf(error))) throw error;
+    }
+  }
+
+  /** Stops this server if a member that would be removed still runs on its storage. */
+  note(message: ClusterMessage<T>): void {
+    const { from, body } = message;
+    if (body.kind !== 'heartbeatRequest' || !this.isActive) return;
+    const { server, pid, stopSigns } = this.#context;
+    const hasStorage = body.decidedIdx > 0 || headerOf(message).logId !== undefined;
+    const isMember = server.getConfiguration()?.members.includes(from) === true;
+    if (!hasStorage || !isMember || this.#survivors!.pids.includes(from)) return;
+    // Another survivor may have decided the stop sign already, and would then need this one.
+    const last = server.read(server.getAcceptedIdx() - 1);
+    const next = last && stopSigns.of(last.entry)?.next;
+    const isUnderWay = next?.configurationId === this.#survivors!.configurationId + 1;
+    if (!isUnderWay || next.members.includes(from)) server.haltWith(memberIsAlive(pid, from));
+  }
+}
+
+const PASSING_REFUSALS: ReadonlySet<string | undefined> = new Set([
+  'OMNIKV_NOT_LEADER',
+  'OMNIKV_RECONFIGURING',
+  'OMNIKV_MEMBERS_BEHIND',
+]);
+
+function memberIsAlive(pid: Pid, peer: Pid): OmnikvError {
+  const message = `server ${pid} does not rescue the log, because server ${peer} still runs on its storage and is not among the survivors`;
+  const suggestions = [
+    'If the running servers are a quorum, remove the option rescue, and replace the lost servers with reconfigure.',
+    `Otherwise add ${peer} to the survivors, and start all of them again.`,
+  ];
+  return new OmnikvError('OMNIKV_NOT_ABANDONED', message, { suggestions });
+}
+
+type LogOfPeer = Pick<Header, 'logId' | 'configuration'>;
+
+function logName({ logId, configuration }: LogOfPeer): string {
+  return `${identityOf(logId)}.c${configuration?.configurationId ?? 1}`;
+}
+
+/** What a server that has lost its storage prints. The values for a rescue come from its peers' headers. */
+export class LossAdvice {
+  readonly #pid: Pid;
+  #log: LogOfPeer = {};
+
+  constructor(pid: Pid) {
+    this.#pid = pid;
+  }
+
+  /** Keeps the latest configuration, and ignores the peers that are blank too if any other is heard. */
+  note({ logId, configuration }: Header): void {
+    const { logId: knownId, configuration: known } = this.#log;
+    const isLater = (configuration?.configurationId ?? 0) > (known?.configurationId ?? 0);
+    this.#log = { logId: logId ?? knownId, configuration: isLater ? configuration : known };
+  }
+
+  get suggestions(): string[] {
+    return [
+      'Start this server on its own latest storage. A MemoryStorage does not survive a restart.',
+      'If that storage is lost, or this server is new, start it with isJoining and a pid above all earlier ones, and add it with reconfigure.',
+      this.withoutQuorum,
+    ];
+  }
+
+  get withoutQuorum(): string {
+    const others = this.#log.configuration?.members.filter((pid) => pid !== this.#pid) ?? [];
+    return (
+      `If the others have no quorum, first build them with rescue: { log: '${logName(this.#log)}', survivors: [${others.join(', ')}] }. ` +
+      'List only the servers that still have their storage, and never start the rest again. Decided entries that no survivor holds are then lost.'
+    );
+  }
+}
