@@ -62,7 +62,7 @@ const MODULES = {
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'platform', 'port-services', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'minimatch', 'proper-lockfile', 'zod'] },
   api:       { imports: ['client', 'cluster/directory', NODE_VERSION] },
   replicate: { imports: ['backup/machine-source', 'embedded', 'files/output'], types: ['machine'] },
-  files:     { imports: ['config/cluster-home', 'platform'], node: ANY, packages: ['execa'] },
+  files:     { imports: ['cluster/directory/cluster-home', 'platform'], node: ANY, packages: ['execa'] },
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', '@aws-sdk/credential-provider-node', '@smithy/core', 'age-encryption', 'agent-base', 'debug', 'http-proxy-agent', 'https-proxy-agent'] },
   'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'redis-commands/model/cluster-slots', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'job-queues', 'redis-commands'], node: ['net', 'timers', 'tls'] },
   survey:    { imports: ['job-queues', 'redis-commands/batch', 'redis-transfer'] },

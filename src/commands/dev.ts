@@ -31,9 +31,8 @@ import {
   type DevServer,
 } from '../core/entry-points/development/index.js';
 import { DEFAULT_REDIS_PORT } from '../core/io/config/redis-config.js';
-import { homeOf } from '../core/io/config/cluster-home.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { redisFilesNote } from '../core/management/cluster/index.js';
+import { homeOf, redisFilesNote } from '../core/management/cluster/index.js';
 
 type Faults = Omit<BackgroundChaos, 'signal'>;
 

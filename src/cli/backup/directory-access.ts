@@ -6,11 +6,10 @@ import { advice, again, type Advice } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import type { BackupConfig } from '../../core/io/config/backup-config.js';
 import { endpointIn } from '../../core/io/config/bucket-variables.js';
-import { homeOf } from '../../core/io/config/cluster-home.js';
 import { ClusterLayout } from '../../core/io/config/cluster-layout.js';
 import { nodeFileSystem as fileSystem } from '../../core/io/platform/node/node-file-system.js';
 import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import { isBackupConfigured, locateCluster } from '../../core/management/cluster/index.js';
+import { homeOf, isBackupConfigured, locateCluster } from '../../core/management/cluster/index.js';
 import { requireAnswer } from '../../core/tools/files/index.js';
 import {
   isBucketUrl,

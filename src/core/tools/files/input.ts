@@ -19,7 +19,7 @@ import { createGunzip } from 'node:zlib';
 import { advice, omnikv, startNodes, type Advice } from '../../base/advice/index.js';
 import { codeOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
 import { shellQuote } from '../../base/text.js';
-import { homeOf } from '../../io/config/cluster-home.js';
+import { homeOf } from '../../management/cluster/directory/cluster-home.js';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);

@@ -13,7 +13,6 @@ import type { Identity } from '../../../base/identity.js';
 import { readCredentials } from '../../../io/certificates/credentials.js';
 import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
-import { homeOf } from '../../../io/config/cluster-home.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
@@ -22,6 +21,7 @@ import type { FileSystem } from '../../../io/platform/ports/index.js';
 import { socketSurroundings, workingDirectory } from '../../../io/platform/surroundings.js';
 import { requireSystem } from '../../../io/platform/system.js';
 import { reading } from './cluster-files.js';
+import { homeOf } from './cluster-home.js';
 
 /** The parts of the process's environment that affect a cluster. */
 export interface ClusterEnvironment {

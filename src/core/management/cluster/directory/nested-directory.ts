@@ -1,13 +1,13 @@
-/** Creates and removes the `.omnikv/` of a project. `io/config/cluster-home.ts` finds it. */
+/** Creates and removes the `.omnikv/` of a project. `cluster-home.ts` finds it. */
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { isNested, markerOf, nestedIn } from '../../../io/config/cluster-home.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { machine } from '../../../io/platform/machine.js';
 import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
 import { isLink, namesIn, removeIfEmpty, removeIfThere, writing } from './cluster-files.js';
+import { isNested, markerOf, nestedIn } from './cluster-home.js';
 import { refreshIgnoreFiles } from './ignore-files.js';
 import { listEntries, listOwn } from './own-files.js';
 
