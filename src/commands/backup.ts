@@ -25,7 +25,7 @@ import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
 import { isRemote, storeMountPoint, withCredential } from '../core/management/cluster/index.js';
 import {
   archiverNameOf,
-  continueArchive,
+  followArchive,
   forgetAllArchives,
   forgetArchive,
   outageIfLockedOut,
@@ -226,7 +226,7 @@ export default class Backup extends ClusterCommand {
     const stored = retentionOf((isOwn ? await backupSettingsOf(layout) : undefined) ?? {});
     const maxSize = flags['max-size'] ?? (flags['append-only'] ? 'none' : stored.maxBytes);
     const maxBytes = maxSize === 'none' ? Infinity : maxSize;
-    const options: Parameters<typeof continueArchive>[1] = {
+    const options: Parameters<typeof followArchive>[1] = {
       location: directory,
       key: await writingKey(await keyOf(flags), flags, layout, directory),
       intervalMs: flags.interval ?? stored.intervalMs,
@@ -249,7 +249,7 @@ export default class Backup extends ClusterCommand {
     };
     this.interruption.begin();
     await withCredential({ ...source, logger, signal: options.signal }, (cluster, signal) =>
-      continueArchive(cluster, { ...options, signal }),
+      followArchive(cluster, { ...options, signal }),
     ).finally(() => this.interruption.end());
     this.output.success({ directory });
   }

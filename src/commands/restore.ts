@@ -6,6 +6,7 @@ import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
 import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
 import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.js';
+import { shapeIn } from '../cli/backup/old-shape.js';
 import { BaseCommand } from '../cli/base/base-command.js';
 import { warnOfCluster } from '../cli/base/publish-guard.js';
 import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.js';
@@ -72,7 +73,9 @@ export default class Restore extends BaseCommand {
     }),
     ...momentFlags(),
     ...keyFileFlag(),
-    nodes: indexFlag({ description: 'how many nodes the new cluster gets (3)' }),
+    nodes: indexFlag({
+      description: 'how many nodes the new cluster gets (3, or with --force as many as here)',
+    }),
     'keep-deadlines': boolean({ description: 'do not shorten TTLs by the age of the data' }),
     'keep-users': boolean({ description: 'keep the Redis users and their passwords' }),
     'keep-authority': string({
@@ -85,7 +88,9 @@ export default class Restore extends BaseCommand {
     'replace-cluster': boolean({
       description: 'make the nodes of the old cluster stop when they meet the new one',
     }),
-    force: boolean({ description: 'move the data of a stopped cluster aside first' }),
+    force: boolean({
+      description: "move a stopped cluster's data aside first, and keep its nodes' addresses",
+    }),
     redis: boolean({ description: 'let start and stop also run a gateway for Redis clients' }),
     ...networkFlags(),
   };
@@ -112,6 +117,7 @@ export default class Restore extends BaseCommand {
     const supervised = supervisorOf(layout.directory);
     this.output.findSupervised = () => supervised;
     const isAwaited = existsSync(layout.foundingFile);
+    const old = flags.force ? shapeIn(layout.directory) : {};
     const from = flags.from?.map(pathOf);
     const report = await this.step('restoring', async () => {
       const sources = { file: args.file, from, moment, key, skipsArchive: flags['skip-archive'] };
@@ -125,8 +131,8 @@ export default class Restore extends BaseCommand {
       const made = await restoreCluster({
         source,
         directory: layout.directory,
-        nodeCount: flags.nodes ?? DEFAULT_INIT_NODES,
-        network,
+        nodeCount: flags.nodes ?? old.nodeCount ?? DEFAULT_INIT_NODES,
+        network: network ?? old.network,
         hasRedis: flags.redis,
         mode: flags.force ? 'replace' : 'new',
         signal: this.interruption.signal,

@@ -113,6 +113,7 @@ function examplesOf(value: string): Record<Action['kind'], readonly Action[]> {
     undo: [{ kind: 'undo', path: value, isEncrypted: true, isDryRun: false, host: 'kv-backup-0' }],
     rescueOn: [{ kind: 'rescueOn', host: 'kv-2.kv' }],
     copyArchive: [{ kind: 'copyArchive', host: 'backup', path: value, copy: value }],
+    restoreArchive: [{ kind: 'restoreArchive', location: value }],
   };
 }
 
@@ -134,6 +135,7 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
       expect(of('import').map(({ args }) => Object.values(args))).toEqual([[value]]);
       expect(of('restore')).toMatchObject([
         { args: { file: value }, flags: { from: [value], 'key-file': value } },
+        { args: { file: value }, flags: { force: true } },
       ]);
       expect(of('rescue')).toHaveLength(1);
       for (const { flags } of parsed) {

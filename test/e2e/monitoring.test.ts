@@ -93,6 +93,7 @@ describe('the metrics', () => {
     wanted.delete('omnikv_archive_gaps');
     wanted.delete('omnikv_archive_error');
     wanted.delete('omnikv_archiver_state');
+    wanted.delete('omnikv_archiver_error');
     let missing: string[] = [];
     await until(
       async () => {

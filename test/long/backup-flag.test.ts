@@ -1,6 +1,7 @@
 /** The archiver of `--backup` goes on through the loss of hosts and each kind of rescue. */
 
 import { rmSync } from 'node:fs';
+import { execa } from 'execa';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.js';
@@ -8,10 +9,12 @@ import type { NodeStatus } from '../../src/core/logic/wire/node-status.js';
 import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
 import { openCatalog } from '../../src/core/tools/archive/index.js';
 import { ArchiverProcess } from '../support/archiver-process.js';
+import { cliEnvironment } from '../support/cli.js';
+import { lacksHosts } from '../support/hosts.js';
 import { backupIn, untilArchiver } from '../support/kept-backup.js';
 import { MockBucket } from '../support/mock-bucket.js';
 import { clusterIdOf } from '../support/rescue-hosts.js';
-import { RunProcess } from '../support/run-process.js';
+import { OMNIKV, RunProcess } from '../support/run-process.js';
 import { useS3Endpoint } from '../support/s3-server.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { pace, until } from '../support/until.js';
@@ -176,3 +179,78 @@ it('a restore over the writer inherits no archive while the other members serve 
   expect((await writer!.cluster.run(restore)).stderr).toContain('the new cluster has no backup');
   expect((await writer!.cluster.json('start')).error?.code).toBe('OMNIKV_PARTLY_DONE');
 });
+
+/** A host on loopback whose unit and commands see a host name of their own. */
+function namedHost(name: string, address: string, members: readonly string[], token: string) {
+  const program = ['unshare', '--uts', 'sh', '-c', 'hostname "$0" && exec "$@"', name, ...OMNIKV];
+  const flags = ['--members', members.join(), '--advertise', address, '--backup', PLACE];
+  let unit: RunProcess | undefined;
+  onTestFinished(async () => void (await unit?.stop('SIGTERM')));
+  const host = {
+    cluster: newDirectory(),
+    async start(): Promise<void> {
+      const environment = { OMNIKV_TOKEN: token };
+      unit = new RunProcess(flags, { cwd: host.cluster.directory, environment, program });
+      await unit.logged('started');
+    },
+    stop: () => unit!.stop('SIGTERM'),
+    async restore(...words: string[]): Promise<void> {
+      const options = { cwd: host.cluster.directory, env: cliEnvironment(), extendEnv: false };
+      await execa(program[0]!, [...program.slice(1), 'restore', ...words], options);
+    },
+  };
+  return host;
+}
+
+it.skipIf(lacksHosts())(
+  'the backup goes on after a restore on each of three hosts, and a restart of all units (Y69)',
+  async () => {
+    useS3Endpoint(await new MockBucket({}).start());
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const members = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const token = await newDirectory().ok('token');
+    const hosts = members.map((address, at) => namedHost(`db${at + 1}`, address, members, token));
+    const stopAll = async (): Promise<void> => void (await Promise.all(hosts.map((h) => h.stop())));
+    const untilComplete = ({ cluster }: (typeof hosts)[number]) =>
+      until(
+        async () => ((await cluster.json('status')).members as number[] | undefined)?.length === 3,
+        'all members',
+        180_000,
+      );
+    const untilArchived = async ({ cluster }: (typeof hosts)[number], value: string) => {
+      await cluster.ok('put', value, value);
+      const words = ['export', PLACE, '--cluster', clusterIdOf(cluster)];
+      await until(async () => (await cluster.run(words)).stdout.includes(value), value, 180_000);
+    };
+    await Promise.all(hosts.map((host) => host.start()));
+    await untilComplete(hosts[0]!);
+    await untilArchived(hosts[0]!, 'first');
+
+    for (const [at, host] of hosts.entries()) {
+      const others = hosts.filter((other) => other !== host);
+      // This host's log ends before the archive does, and another host is the last writer.
+      await host.stop();
+      await untilArchived(others[0]!, `before-${at}`);
+      await Promise.all(others.map((other) => other.stop()));
+      await host.restore(PLACE, '--cluster', clusterIdOf(host.cluster), '--force');
+      await host.start();
+      for (const other of others) other.cluster = newDirectory();
+      await Promise.all(others.map((other) => other.start()));
+      await untilComplete(host);
+      await stopAll();
+      await Promise.all(hosts.map((each) => each.start()));
+      expect(await host.cluster.ok('get', `before-${at}`)).toBe(`before-${at}`);
+      await untilArchived(host, `after-${at}`);
+    }
+
+    // The control: a restore into another directory is a trial, whose writes reach no archive.
+    const [trial] = hosts as [(typeof hosts)[number]];
+    const source = [PLACE, '--cluster', clusterIdOf(trial.cluster)];
+    await stopAll();
+    trial.cluster = newDirectory();
+    await trial.restore(...source, '--nodes', '1', '--listen', members[0]!);
+    await trial.start();
+    await untilArchiver(trial.cluster, 'failing');
+  },
+  1_200_000,
+);

@@ -248,6 +248,8 @@ groups:
           severity: warning
         annotations:
           summary: The archiver of {{ $labels.job }} reports an error. Run omnikv status.
+          # As a label, a changing message would restart the alert's time.
+          description: '{{ range printf "max by (message) (omnikv_archive_error{job=%q})" $labels.job | query }}{{ .Labels.message }}{{ end }}'
 
       - alert: OmnikvArchiverDown
         # This covers each host with --backup, also while another host writes the archive. The range
@@ -260,6 +262,7 @@ groups:
           severity: warning
         annotations:
           summary: The archiver on {{ $labels.instance }} is down or cannot work. Run omnikv status on that host, or omnikv backup --no-archive to give the backup up.
+          description: '{{ range printf "omnikv_archiver_error{job=%q,instance=%q}" $labels.job $labels.instance | query }}{{ .Labels.message }}{{ end }}'
 
       - alert: OmnikvArchiveGap
         expr: max by (job) (omnikv_archive_gaps - min_over_time(omnikv_archive_gaps[1h])) > 0

@@ -1,13 +1,14 @@
-/** `--force` keeps `config/backup.toml`, but only a restore over the archive's writer continues that archive (Y69). */
+/** `--force` keeps `config/backup.toml`, but only a restore over the archived cluster continues that archive (Y69). */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
+import { advice, launch, omnikv } from '../../core/base/advice/index.js';
 import { OmnikvError } from '../../core/base/errors.js';
 import { readBackupConfig } from '../../core/io/config/backup-config.js';
 import {
   archiveRoleOf,
+  savedReportsOf,
   type ArchiveRole,
 } from '../../core/management/cluster/archiver/archive-writer.js';
-import { findCluster, reach } from '../../core/management/cluster/index.js';
+import { findCluster, identifyCluster, reach } from '../../core/management/cluster/index.js';
 import { hasQuorum } from '../../core/management/cluster/with-credential.js';
 import type { Output } from '../terminal/output.js';
 
@@ -16,11 +17,15 @@ export async function archiveRoleIn(directory: string): Promise<ArchiveRole | un
   try {
     const cluster = findCluster({ directory });
     const config = readBackupConfig(cluster);
-    const role = config && archiveRoleOf(cluster, config);
+    const isReported = savedReportsOf(cluster).length > 0;
+    // Without settings, the archiver is a `backup --follow`, which may run on any host.
+    const isFollowed = isReported && identifyCluster(cluster).copy === undefined;
+    const role = config ? archiveRoleOf(cluster, config) : isFollowed ? 'writer' : undefined;
     if (role === undefined || role === 'copy' || reach(cluster).network.remotePids.length === 0)
       return role;
     // If the other members still serve, the archive stays theirs, even while none of them writes it.
-    return (await hasQuorum(cluster)) ? 'otherHost' : role;
+    if (await hasQuorum(cluster)) return 'otherHost';
+    return isReported ? 'member' : role;
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
     return undefined;
@@ -30,5 +35,5 @@ export async function archiveRoleIn(directory: string): Promise<ArchiveRole | un
 export function warnOfOldArchive(output: Output, location: string | undefined): void {
   if (location === undefined) return;
   output.warn(`the new cluster has no backup while ${location} holds the old cluster's archive`);
-  output.note(advice`to give it an archive of its own: ${omnikv`init --backup PLACE`}`);
+  output.note(advice`to give it an archive of its own: ${launch(omnikv`start --backup PLACE`)}`);
 }

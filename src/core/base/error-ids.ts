@@ -554,6 +554,12 @@ const registry = {
     meaning: 'The time or index is outside the archive or in a gap, or a clock was wrong then.',
     next: advice`To see the ranges that can be restored: ${omnikv`entries DIRECTORY`}`,
   },
+  OMNIKV_ARCHIVE_DIFFERS: {
+    exit: EXIT.failed,
+    meaning:
+      'The archive has entries that the cluster lacks, as after an older copy of its disks was started. Nothing is archived.',
+    next: advice`Restore the archive in place of the cluster, or give those entries up: ${omnikv`adopt ARCHIVE --yes`}`,
+  },
   OMNIKV_KEY_FILE: {
     exit: EXIT.invalidConfig,
     meaning:

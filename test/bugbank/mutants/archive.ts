@@ -43,6 +43,20 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     kill: story('keeps the history of older disks apart, although their log has grown longer (Y6)'),
   },
   {
+    id: 1870,
+    title: 'the log of older disks begins the next history, and buries the newer archive',
+    takenFrom: 'omnikv 0.11.0, rule Y71',
+    edits: [
+      {
+        file: 'src/core/tools/archive/write/log-copier.ts',
+        find: 'yield* this.requireContinuation();',
+        replace: '',
+      },
+    ],
+    features: ['archiver'],
+    kill: story('writes and prunes nothing for older disks, whether or not it was running (Y71)'),
+  },
+  {
     id: 168,
     title: 'the archiver reports a window from its memory, although objects were deleted',
     takenFrom: 'litestream#251, rule Y9',

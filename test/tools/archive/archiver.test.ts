@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { OmnikvError } from '../../../src/core/base/errors.js';
 import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
 import { digitsOf } from '../../../src/core/tools/archive/model/names.js';
 import {
@@ -222,6 +223,7 @@ describe('the archiver', () => {
     const { idx, digest } = s.write(5);
     s.cluster.rollBack(3);
     s.world.run(2_000);
+    s.adopt();
     s.assertLatest();
     s.write(5);
     expect(() => s.world.restore({ kind: 'before', idx })).toThrow('histories 1 and 2');
@@ -239,20 +241,65 @@ describe('the archiver', () => {
     expect(s.world.restore({ kind: 'at', timeMs, history: 1 })).toBe(digest);
   });
 
-  it('does not continue a history whose last entries are damaged (Y6)', () => {
+  it.each([0, 1, 20])(
+    'counts and dates the entries that a log with %i new writes lacks',
+    (count) => {
+      const s = new Scenario();
+      const first = s.start();
+      s.write(9);
+      const [oldest, newest] = [s.write(1), s.write(6)];
+      const { appliedIdx: endIdx } = s.cluster.stateMachine;
+      first.isAlive = false;
+      s.cluster.rollBack(7);
+      s.write(count);
+      expect(s.adopt().givenUp).toMatchObject({
+        entryCount: endIdx - oldest.idx,
+        fromMs: oldest.trueMs,
+        toMs: newest.trueMs,
+      });
+    },
+  );
+
+  it('rejects older disks that answer only after it has opened the archive (Y71)', () => {
     const s = new Scenario();
     const first = s.start();
     s.write(3);
-    s.cluster.write();
-    const lastLog = () => s.world.catalog().contents.logs.at(-1)!;
-    while (lastLog().endIdx < s.cluster.stateMachine.appliedIdx) s.world.run(50);
-    first.isAlive = false;
-    s.flip(lastLog().name);
-    s.cluster.rollBack(1);
-    s.start();
-    s.assertLatest();
-    expect(s.gaps).toEqual(['damaged']);
+    first.isAlive = s.cluster.isReachable = false;
+    s.cluster.rollBack(2);
+    const second = s.start();
+    s.cluster.isReachable = true;
+    s.world.run(1_000);
+    expect([second.refusal?.code, s.gaps]).toEqual(['OMNIKV_ARCHIVE_DIFFERS', []]);
   });
+
+  it("reports a store's error with its remedy", () => {
+    const s = new Scenario();
+    s.start();
+    s.store.objects.set = () => {
+      throw new OmnikvError('OMNIKV_IO', 'no disk', { suggestions: ['Mount it.'] });
+    };
+    s.write(2);
+    expect(s.report!.error).toBe('the log cannot be stored: no disk; try: Mount it.');
+  });
+
+  it.each([0, 1])(
+    'does not continue damaged last entries, of which the cluster lacks %i',
+    (count) => {
+      const s = new Scenario();
+      const first = s.start();
+      s.write(3);
+      s.cluster.write();
+      const lastLog = () => s.world.catalog().contents.logs.at(-1)!;
+      while (lastLog().endIdx < s.cluster.stateMachine.appliedIdx) s.world.run(50);
+      first.isAlive = false;
+      s.flip(lastLog().name);
+      if (count > 0) s.cluster.rollBack(count);
+      expect(s.start().isAlive).toBe(count === 0);
+      if (count > 0) s.adopt();
+      s.assertLatest();
+      expect(s.gaps).toEqual(['damaged']);
+    },
+  );
 
   it('reports a gap beyond the bound of the nodes', () => {
     const s = new Scenario();

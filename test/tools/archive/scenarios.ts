@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
 import type { LogPage } from '../../../src/core/tools/archive/model/ports.js';
 import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
+import type { Divergence } from '../../../src/core/tools/archive/write/divergence.js';
 import { StoreError } from '../../../src/core/tools/object-store/store.js';
 import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.js';
 import {
@@ -37,6 +38,18 @@ export class Scenario {
     });
     this.world.run(hasLease ? 30_000 : 2_000);
     return archiver;
+  }
+
+  /** Starts an archiver as `adopt --yes` does, and returns it with what it has given up. */
+  adopt() {
+    let givenUp: Divergence | undefined;
+    const archiver = this.start({ onDivergence: (divergence) => (givenUp = divergence) });
+    return { archiver, givenUp };
+  }
+
+  /** The names of the snapshots and the log objects. */
+  get objects(): string[] {
+    return [...this.names('.snapshot'), ...this.names('.log')];
   }
 
   /** Writes every 1.5 s, and returns the instant of the last write. */
@@ -95,10 +108,41 @@ export const STORIES = {
     first.isAlive = false;
     s.cluster.rollBack(3);
     s.write(8);
-    s.start();
+    assert.equal(s.start().refusal?.code, 'OMNIKV_ARCHIVE_DIFFERS');
+    s.adopt();
     s.assertLatest();
     assert.equal(s.at(undone), undone.digest);
     assert.deepEqual(s.gaps, ['differs']);
+  },
+
+  'writes and prunes nothing for older disks, whether or not it was running (Y71)'(s: Scenario) {
+    const first = s.start();
+    s.write(8);
+    const [digest, objects] = [s.cluster.stateMachine.digest(), s.objects];
+    s.cluster.rollBack(3);
+    s.world.run(5_000);
+    const second = s.start({ keepMs: 1, maxBytes: 1 });
+    for (const { refusal } of [first, second])
+      assert.equal(refusal?.code, 'OMNIKV_ARCHIVE_DIFFERS');
+    assert.deepEqual(
+      objects.filter((name) => !s.store.objects.has(name)),
+      [],
+    );
+    assert.equal(s.world.restore(LATEST), digest);
+  },
+
+  'rejects older disks also while their archiver holds the lease (Y71)'(s: Scenario) {
+    s.start();
+    s.write(3);
+    const readLog = s.cluster.readLog.bind(s.cluster);
+    // The first archiver goes on renewing its lease, but hears nothing more of the cluster.
+    s.cluster.readLog = function* (fromIdx) {
+      if (fromIdx === s.world.catalog().contents.logs.at(-1)!.endIdx) yield YEAR_MS;
+      return yield* readLog(fromIdx);
+    };
+    s.world.run(5_000);
+    s.cluster.rollBack(2);
+    assert.equal(s.start().refusal?.code, 'OMNIKV_ARCHIVE_DIFFERS');
   },
 
   'keeps older disks apart if its log ends with a stamp that both logs repeat (Y6)'(s: Scenario) {
@@ -121,6 +165,9 @@ export const STORIES = {
       archiver.isAlive = !isRestarted;
       if (isRestarted) archiver = s.start();
       s.write(2);
+      assert.equal(archiver.refusal?.code, 'OMNIKV_ARCHIVE_DIFFERS');
+      s.adopt().archiver.isAlive = false;
+      archiver = s.start();
       s.assertLatest();
     }
     assert.deepEqual(s.gaps, ['differs', 'differs']);

@@ -149,6 +149,12 @@ export interface CopyArchiveAction {
   readonly copy: string;
 }
 
+/** Replaces the stopped cluster with the latest state of its archive. */
+export interface RestoreArchiveAction {
+  readonly kind: 'restoreArchive';
+  readonly location: string;
+}
+
 export type Action =
   | CommandAction
   | RetryAction
@@ -164,7 +170,8 @@ export type Action =
   | StartArchiverAction
   | UndoAction
   | RescueOnAction
-  | CopyArchiveAction;
+  | CopyArchiveAction
+  | RestoreArchiveAction;
 
 /** Prose with actions in it. */
 export interface Sentence {

@@ -29,6 +29,7 @@ export const COMMAND_PLACES: Readonly<Record<CommandPlace, readonly string[]>> =
   /**
    * These act on the processes and files of the nodes in the cluster directory. When they act only
    * on the Redis gateway, a guest directory is enough. `run --members` and `rescue` can create the directory.
+   * `adopt ARCHIVE` needs only a connection.
    */
   nodeHost: [
     'adopt', 'authority replace', 'config', 'crash', 'destroy', 'entries', 'heal', 'logs',

@@ -21,6 +21,7 @@ import {
   type MakePrivateAction,
   type NodeAction,
   type ProcessAction,
+  type RestoreArchiveAction,
   type StopAsRootAction,
 } from './actions.js';
 import type { Audience, SupervisedAudience } from './audience.js';
@@ -277,6 +278,12 @@ const RENDERINGS: { readonly [K in Kind]: Row<K> } = {
   undo: everyone(undo),
   rescueOn: everyone(rescueOn),
   copyArchive: everyone(copyArchive),
+  restoreArchive: {
+    ...everyone(restoreCommand),
+    container: (action, audience) =>
+      command(restoreCommand(action).words, { ...audience, hasExited: true }),
+    kubernetes: () => prose('follow "A lost cluster" in docs/operate/kubernetes.md'),
+  },
 };
 
 /** Returns the lines of an action, in the order in which they are run. */
@@ -294,6 +301,10 @@ export function layOut(item: Advice, audience: Audience): readonly Line[] {
   return flow(
     partsOf(item).map((part) => (typeof part === 'string' ? part : linesOf(part, audience))),
   );
+}
+
+function restoreCommand({ location }: RestoreArchiveAction): CommandAction {
+  return omnikv`restore ${location} --force --keep-users`;
 }
 
 function nodeWords(pids: readonly number[]): readonly string[] {

@@ -41,8 +41,8 @@ export const LOG_RESERVE_SEGMENTS = 3;
 export const LOG_PAGE_BYTES = 512 * KiB;
 /** An archiver that is behind requests this many pages at once. */
 export const LOG_PAGES_IN_FLIGHT = 4;
-/** The nodes are told this many characters of an archiver's error. */
-export const MAX_ARCHIVE_ERROR_LENGTH = 500;
+/** The nodes are told this many bytes of an archiver's error and its remedies. */
+export const MAX_ARCHIVE_ERROR_BYTES = 1_500;
 /** The longest path or URL of an archive that its archiver can report, which is Linux's PATH_MAX. */
 export const MAX_ARCHIVE_LOCATION_BYTES = 4_096;
 /** A node keeps at most this much compacted log for an archive, and this share of its spare disk (Y2). */

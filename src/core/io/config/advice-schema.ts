@@ -19,6 +19,7 @@ const ACTION = z.union([
   z.object({ kind: z.literal('launch'), words: z.array(z.string()) }),
   z.object({ kind: z.enum(ON_NODES), pids: z.array(z.int()) }),
   z.object({ kind: z.enum(PLAIN_ACTIONS) }),
+  z.object({ kind: z.literal('restoreArchive'), location: z.string() }),
   z.object({ kind: z.literal('makePrivate'), path: z.string() }),
   z.object({ kind: z.literal('ignoreSuccessor'), clusterId: z.string() }),
 ]);

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { OmnikvError, reasonOf } from '../../base/errors.js';
 import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
+import { withRemedies } from '../../base/remedies.js';
 import { machine } from '../../io/platform/machine.js';
 import { epochMs } from '../../io/platform/node/real-time.js';
 import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.js';
@@ -55,7 +56,7 @@ export async function serveDirectory(context: CompanionContext<SupervisedStart>)
     const { state, failure, isComplete } = progress;
     const event = isComplete === undefined ? state : 'stopped';
     logger[failure || isComplete === false ? 'warn' : 'info'](event, {
-      reason: failure?.message,
+      reason: failure && withRemedies(failure.message, failure.suggestions),
       isComplete,
     });
     save();

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { errorIdOf, reasonOf } from '../../base/errors.js';
 import { LastReason } from '../../base/last-reason.js';
+import { reasonWithRemedies } from '../../base/remedies.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { failureOf } from '../object-store/store.js';
 import { followCluster } from './follow-cluster.js';
@@ -166,7 +167,7 @@ async function persist<Result>(
         'OMNIKV_WRONG_CLUSTER',
       ].includes(errorIdOf(error));
       if (isFinal || failureOf(error) === 'expired') throw error;
-      const problem = `waiting to continue the archive of another cluster: ${reasonOf(error)}`;
+      const problem = `waiting to continue the archive of another cluster: ${reasonWithRemedies(error)}`;
       if (last.changesTo(problem)) onEvent({ kind: 'problem', message: problem });
     }
     await sleep(RETRY_MS, undefined, { signal }).catch(() => undefined);

@@ -5,7 +5,7 @@ import { hostname, uptime } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { AssertionCounter } from '../../base/assert.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
 import type { ArchiveEnd } from '../../management/cluster/directory/archiver-record.js';
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
@@ -84,7 +84,8 @@ export async function followCluster(
     options.onEvent(event);
   };
   try {
-    await runArchiver(connect, { ...options, onEvent });
+    const directory = location.layout === undefined ? '' : `:${location.layout.directory}`;
+    await runArchiver(connect, { ...options, onEvent, writer: hostname() + directory });
   } finally {
     ended.abort();
     cluster?.close();
@@ -126,13 +127,15 @@ export async function runArchiver(
     // The report cannot wait for the other loops, because the calls to the cluster end soon.
     if (assertions.last !== undefined)
       lastReport ??= runTask(archiver.reportAssertion(assertions.last));
+    else if (errorIdOf(error) === 'OMNIKV_ARCHIVE_DIFFERS')
+      lastReport ??= runTask(archiver.reportDivergence(error));
   };
   await runTask(archiver.open()).catch(fail);
   // Nothing is deleted before the other loops begin.
   context.keepMs =
     options.keepMs ?? keepOf(context.catalog) ?? options.inheritedKeepMs ?? context.keepMs;
   if (!stopping.aborted) options.onOpen?.(context.keepMs);
-  const loops = [...archiver.otherLoops(), maintainKeepRecord(context)];
+  const loops = [...archiver.otherLoops(), maintainKeepRecord(context, () => archiver.isChecked)];
   const others = loops.map((loop) => runTask(loop).catch(fail));
   await runTask(archiver.followLog()).catch(fail);
   const stoppedAtMs = context.host.nowMs();

@@ -1,5 +1,6 @@
 /** Archives: snapshots and the decided log after them, from which any moment can be restored. */
 
+export { adoptArchive, followArchive } from './adopt-archive.js';
 export { checkBackup, readBackupAccess, setVariables } from './backup-access.js';
 export { continueArchive } from './continue-archive.js';
 export { archiverNameOf, outageIfLockedOut } from './enrolled-archiver.js';
@@ -39,3 +40,4 @@ export {
 export { findContinuation } from './successor-places.js';
 export { tryBackup } from './try-backup.js';
 export type { ArchiveEvent, GapCause } from './write/context.js';
+export { describeDivergence } from './write/divergence.js';

@@ -1,6 +1,6 @@
 /**
  * Records in an archive how far back it is to reach, so that an archiver without `--keep` deletes nothing
- * that the previous one has kept (Y68). The name of the record says everything.
+ * that the previous one has kept (Y68). The record's name has the time, and its content names the writer.
  */
 
 import { errorIdOf } from '../../base/errors.js';
@@ -11,6 +11,7 @@ import { lastTimeOf, objectsOf } from './model/contents.js';
 import { keepRecordName, keepRecordsIn } from './model/names.js';
 import type { Task } from './model/ports.js';
 import type { Catalog } from './read/catalog.js';
+import { keepRecordText, lastWriterOf } from './read/last-writer.js';
 import type { Context } from './write/context.js';
 
 export const DEFAULT_KEEP_MS = quantityOf(DEFAULT_KEEP, UNIT_MS);
@@ -30,9 +31,13 @@ export function keepOf({ otherNames, contents }: Catalog): number | undefined {
   return Math.ceil(Math.max(firstMs, secondMs) / UNIT_MS.d) * UNIT_MS.d;
 }
 
-/** Checks each new listing until the archiver is stopping, because a lifecycle rule may expire the record. */
-export function* maintainKeepRecord(context: Context): Task {
+/**
+ * Checks each new listing until the archiver is stopping, because a lifecycle rule may expire the record.
+ * It waits for `isWriter`, so that a rival copy does not record itself as the writer.
+ */
+export function* maintainKeepRecord(context: Context, isWriter: () => boolean): Task {
   const { catalog, host, pace } = context;
+  while (!host.isStopping() && !isWriter()) yield* host.sleep(pace.pollMs);
   for (let checked: readonly StoredObject[] | undefined; !host.isStopping();) {
     const listed = catalog.otherNames;
     try {
@@ -49,13 +54,17 @@ export function* maintainKeepRecord(context: Context): Task {
 
 /** A store that denies deleting keeps the earlier records, so the one with the highest number counts. */
 function* storeRecord(listed: readonly StoredObject[], context: Context): Task {
-  const { catalog, isAppendOnly = false } = context;
+  const { catalog, writer, isAppendOnly = false } = context;
   const keepMs = Math.min(Math.ceil(context.keepMs), Number.MAX_SAFE_INTEGER);
   const records = keepRecordsIn(listed);
   const last = records.at(-1);
-  if (last?.keepMs === keepMs) return;
+  if (
+    last?.keepMs === keepMs &&
+    (writer === undefined || writer === (yield* lastWriterOf(catalog)))
+  )
+    return;
   const name = keepRecordName({ number: (last?.number ?? 0) + 1, keepMs });
-  const text = new TextEncoder().encode(`This archive is kept for ${keepMs} ms.\n`);
+  const text = new TextEncoder().encode(keepRecordText(keepMs, writer));
   catalog.checkWritable();
   yield* catalog.store.put(name, (write) => write(text));
   for (const record of isAppendOnly ? [] : records) {

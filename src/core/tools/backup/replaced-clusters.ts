@@ -5,7 +5,7 @@
  * it keeps the authority, and the operator has either named that cluster with `--replace-cluster`
  * or is giving up the directory of one of its members (D47). A rescue also replaces a cluster that has
  * no authority. No node can meet such a cluster, but its archive is continued (Y37). A restore over the
- * data of an archive's writer takes over only that archive (Y69).
+ * data of an archived cluster takes over only that archive (Y69).
  */
 
 import { advice, again } from '../../base/advice/index.js';
@@ -82,10 +82,10 @@ export function findPredecessors(
  * used the archive yet passes on the claim that it has got from its own restore.
  */
 export async function findArchivePredecessors(
-  { directory, mode, archiveRole }: ReplacementOptions,
+  { source, directory, mode, archiveRole = 'otherHost' }: ReplacementOptions,
   nowMs: number,
 ): Promise<readonly Predecessor[]> {
-  if (mode !== 'replace' || (archiveRole !== 'writer' && archiveRole !== 'unused')) return [];
+  if (mode !== 'replace' || archiveRole === 'copy' || archiveRole === 'otherHost') return [];
   const layout = new ClusterLayout({ directory, fileSystem });
   const lineage = lineageOfDirectory(layout);
   if (lineage === undefined) return [];
@@ -94,10 +94,16 @@ export async function findArchivePredecessors(
     leavesOnlyArchive(each) ? each : { ...each, contact },
   );
   if (archiveRole === 'unused') return earlier;
-  // Damage is a common reason for a restore, and leaves the length unknown.
-  const nodes = await readNodes([layout.dataDirectory]).catch(ignoreUnreadable);
-  const sourceIdx = nodes && Math.max(...nodes.map(({ state }) => state.acceptedIdx));
+  // The length of the log is unknown if other members may have gone on without this one, or after
+  // damage, which is a common reason for a restore.
+  const nodes =
+    archiveRole === 'member'
+      ? undefined
+      : await readNodes([layout.dataDirectory]).catch(ignoreUnreadable);
   const { clusterId } = lineage;
+  // An older copy that is replaced by its archive's latest state has caught up with that archive.
+  const restoredIdx = headOf(source).clusterId === clusterId ? source.snapshotIdx : 0;
+  const sourceIdx = nodes && Math.max(restoredIdx, ...nodes.map(({ state }) => state.acceptedIdx));
   return [
     { clusterId, replacedAtMs: Math.floor(nowMs), contact: { ...contact, sourceIdx } },
     ...earlier,

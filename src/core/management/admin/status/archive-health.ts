@@ -1,6 +1,7 @@
 /** What the nodes know about the cluster's archives. They never affect the health of the cluster. */
 
 import { ARCHIVE_WARNING_MS } from '../../../base/limits.js';
+import { splitRemedies } from '../../../base/remedies.js';
 import { formatBytes, formatDuration, printable } from '../../../base/text.js';
 import { summarizeArchives } from '../../../logic/wire/archive-summary.js';
 import type { ArchiveStatus, ReportedArchive } from '../../../logic/wire/node-status.js';
@@ -79,9 +80,10 @@ export function archiveLines(status: Pick<ClusterStatus, 'nodes'>): string[] {
   const kept =
     keptBytes > 0 &&
     `${formatBytes(keptBytes)} of log kept for ${archives.length > 1 ? 'them' : 'it'}`;
-  if (archives.length <= 1) return linesOf('archive', [...factsOf(archive), kept], archive.error);
+  if (archives.length <= 1)
+    return linesOf('archive', [...factsOf(archive), kept], errorOf(archive));
   const each = archives.flatMap((one) => {
-    return linesOf(`archive ${nameOf(one, archives)}`, factsOf(one), one.error);
+    return linesOf(`archive ${nameOf(one, archives)}`, factsOf(one), errorOf(one));
   });
   return [...each, ...linesOf('archives', [kept])];
 }
@@ -91,8 +93,18 @@ export function archiveErrors(status: Pick<ClusterStatus, 'nodes'>): string[] {
   const archive = archiveOf(status);
   if (archive === undefined || (archive.isStale && !archive.isInherited)) return [];
   const { archives = [] } = archive;
-  if (archives.length <= 1) return linesOf('archive', [archive.error]);
-  return archives.flatMap((one) => linesOf(`archive ${nameOf(one, archives)}`, [one.error]));
+  if (archives.length <= 1) return linesOf('archive', [errorOf(archive)]);
+  return archives.flatMap((one) => linesOf(`archive ${nameOf(one, archives)}`, [errorOf(one)]));
+}
+
+/** Returns the remedies that the archivers have reported with their errors. */
+export function archiveRemedies(archive: ArchiveStatus): string[] {
+  const errors = [archive, ...(archive.archives ?? [])].flatMap(({ error }) => error ?? []);
+  return [...new Set(errors.flatMap((error) => splitRemedies(error).remedies))];
+}
+
+function errorOf({ error }: ArchiveStatus | ReportedArchive): Text {
+  return error && splitRemedies(error).message;
 }
 
 type Text = string | false | null;

@@ -23,7 +23,7 @@ export interface BackupOverview {
   /** The archives that have a state to restore. */
   readonly archives: readonly BackupPlace[];
   readonly fileAgeMs: number | null;
-  readonly archiver: LocalArchiver | null;
+  readonly archiver: Omit<LocalArchiver, 'remedies'> | null;
 }
 
 export function backupOf(status: ClusterStatus): BackupOverview {
@@ -45,7 +45,10 @@ export function backupOf(status: ClusterStatus): BackupOverview {
   const lesser = fileAgeMs === null ? 'none' : 'file';
   const kind =
     archives.length > 0 ? 'archive' : isKnown && reported.length === 0 ? lesser : 'unknown';
-  return { kind, archives, fileAgeMs, archiver: status.archiver ?? null };
+  if (status.archiver === undefined) return { kind, archives, fileAgeMs, archiver: null };
+  // The finding `archiverDown` has the remedies, rendered for the reader.
+  const { remedies: _, ...archiver } = status.archiver;
+  return { kind, archives, fileAgeMs, archiver };
 }
 
 interface NoteStyle {

@@ -12,8 +12,11 @@ import {
 import { isForeignArchive } from '../directory/cluster-identity.js';
 import type { Cluster } from '../directory/find-cluster.js';
 
-/** `unused` means that no archiver has reported the configured archive to this cluster. */
-export type ArchiveRole = 'writer' | 'unused' | 'copy' | 'otherHost';
+/**
+ * `unused` means that no archiver has reported the configured archive to this cluster. A `member` is one
+ * of several hosts of a stopped cluster, any of which may have written the archive.
+ */
+export type ArchiveRole = 'writer' | 'member' | 'unused' | 'copy' | 'otherHost';
 
 export function archiveRoleOf(cluster: Cluster, config: BackupConfig): ArchiveRole {
   if (isForeignArchive(cluster, config.location)) return 'copy';

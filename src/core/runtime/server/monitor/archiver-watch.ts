@@ -8,8 +8,9 @@ import * as z from 'zod/mini';
 
 import { ARCHIVER_STATES, type ArchiverState, type Companion } from '../../../base/companion.js';
 import { parseJson } from '../../../base/json.js';
+import { withRemedies } from '../../../base/remedies.js';
 import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { PROCESS } from '../../../io/config/run-file.js';
+import { FAILURE_FILE, PROCESS } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import type { Exposition } from './exposition.js';
@@ -18,7 +19,7 @@ import { isAlive } from './gateway-watch.js';
 const RECORD = z.extend(PROCESS, {
   place: z.string(),
   state: z.catch(z.enum(ARCHIVER_STATES), 'starting'),
-  failure: z.optional(z.unknown()),
+  failure: z.catch(z.optional(FAILURE_FILE), undefined),
 });
 
 export class ArchiverWatch {
@@ -42,6 +43,12 @@ export class ArchiverWatch {
       'omnikv_archiver_state',
       "The state of the archiver that is configured in this node's directory.",
       states.map((state) => [{ state }, state === current]),
+    );
+    const failure = current === 'failing' ? this.#read()?.failure : undefined;
+    out.gauge(
+      'omnikv_archiver_error',
+      "Why the archiver of this node's directory cannot work, and the remedies.",
+      failure ? [[{ message: withRemedies(failure.message, failure.suggestions) }, 1]] : [],
     );
   }
 

@@ -7,6 +7,7 @@
 
 import { assertRule, type AssertionError } from '../../../base/assert.js';
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
+import { reasonWithRemedies } from '../../../base/remedies.js';
 import { LOG_PAGE_BYTES, MAX_REPORTED_HISTORIES } from '../../../base/limits.js';
 import { formatBytes } from '../../../base/text.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
@@ -61,6 +62,7 @@ interface Problem {
 /** The errors that a retry cannot resolve. Undefined stands for an error that has no id. */
 const FATAL: ReadonlySet<ErrorId | undefined> = new Set([
   undefined,
+  'OMNIKV_ARCHIVE_DIFFERS',
   'OMNIKV_DATA_IN_USE',
   'OMNIKV_IDENTITY_MISMATCH',
   'OMNIKV_KEY_FILE',
@@ -123,6 +125,11 @@ export class Archiver {
       keptSinceMs: () => this.#earlierTime() - context.keepMs,
       onLoss: (problem) => this.#note('loss', problem),
     });
+  }
+
+  /** Whether the archiver has compared the logs, and may go on writing (Y71). */
+  get isChecked(): boolean {
+    return this.#copier.isChecked;
   }
 
   /** Waits until the store answers. Throws if it is not this writer's to use. */
@@ -199,18 +206,42 @@ export class Archiver {
     yield* cluster.report(report, true);
   }
 
+  /** Tells the nodes why this cluster may not write the archive, so that `status` and the alerts do. */
+  *reportDivergence(error: unknown): Task {
+    const unknown = { keepFromIdx: undefined, ageMs: undefined, windowStartMs: undefined };
+    const report = { ...unknown, gapCount: 0, error: reasonWithRemedies(error) };
+    yield* this.#context.cluster.report(report, false, this.#histories());
+  }
+
   *#claim(): Task {
     const { catalog, cluster, host } = this.#context;
     yield* this.#checkPlace();
-    // A full store must be pruned even if it has no space for the lease.
-    if (!(yield* this.#attempt('lease', this.#lease.hold())) && !this.#isFull('lease'))
-      throw new OmnikvError('OMNIKV_IO', `the lease on ${catalog.store.location} cannot be taken`);
+    yield* this.#takeLease();
     if (host.isStopping()) return;
     // The previous writer may have added objects meanwhile.
     yield* this.#checkPlace();
     catalog.clusterId = cluster.clusterId;
     this.#watch.begin();
+    yield* this.#compareLogs();
+  }
+
+  *#takeLease(): Task {
+    try {
+      // A full store must be pruned even if it has no space for the lease.
+      if ((yield* this.#attempt('lease', this.#lease.hold())) || this.#isFull('lease')) return;
+    } catch (error) {
+      // If the writer follows a rival copy, standing by would hide that this cluster has no backup.
+      if (errorIdOf(error) === 'OMNIKV_DATA_IN_USE') yield* this.#compareLogs();
+      throw error;
+    }
+    const { location } = this.#context.catalog.store;
+    throw new OmnikvError('OMNIKV_IO', `the lease on ${location} cannot be taken`);
+  }
+
+  /** If the cluster does not answer, the copier compares the logs before it stores anything. */
+  *#compareLogs(): Task {
     yield* this.#copier.resume();
+    yield* this.#attempt('cluster', this.#copier.requireContinuation());
   }
 
   *#checkPlace(): Task {
@@ -482,7 +513,9 @@ export class Archiver {
       const needsRestart = failureOf(error) === 'expired' && this.#context.isSupervised === true;
       if (FATAL.has(id) || needsRestart || isUnknown || (isMisconfigured && !this.#isOpen))
         throw error;
-      this.#note(topic, reasonOf(error), failureOf(error) ?? id);
+      // The cluster's own findings have better advice than the error of one request.
+      const reason = topic === 'cluster' ? reasonOf(error) : reasonWithRemedies(error);
+      this.#note(topic, reason, failureOf(error) ?? id);
       return false;
     }
   }

@@ -5,7 +5,8 @@
  * changed while no archiver ran, and for a rotation that was interrupted.
  */
 
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
+import { errorIdOf } from '../../../base/errors.js';
+import { reasonWithRemedies } from '../../../base/remedies.js';
 import { failureOf } from '../../object-store/store.js';
 import { byPlace, formatTime, objectsOf } from '../model/contents.js';
 import type { ArchiveObject, SnapshotObject } from '../model/names.js';
@@ -63,7 +64,7 @@ export class KeyWatch {
       this.#fileProblem = undefined;
     } catch (error) {
       if (errorIdOf(error) !== 'OMNIKV_KEY_FILE') throw error;
-      this.#fileProblem = `the archiver keeps its earlier key: ${reasonOf(error)}`;
+      this.#fileProblem = `the archiver keeps its earlier key: ${reasonWithRemedies(error)}`;
     }
     const publicKeys = this.#keys.publicKeys().sort();
     if (publicKeys.join() === this.#publicKeys.join()) return;

@@ -1,6 +1,6 @@
 /**
- * Copies the decided log into the store, and begins a new history whenever it cannot prove that the
- * cluster's log continues the archived one (Y6).
+ * Copies the decided log into the store. It begins a new history if it cannot prove that the cluster's
+ * log continues the archived one (Y6), and fails if it can prove the opposite (Y71).
  */
 
 import { assertRule } from '../../../base/assert.js';
@@ -16,10 +16,12 @@ import {
   passReading,
   positionAt,
   type Position,
+  type Tail,
 } from '../model/position.js';
 import { encodeFirst, LOG_HEAD } from '../model/records.js';
 import { scanLog } from '../read/read-entries.js';
 import type { Context, GapCause } from './context.js';
+import { archiveDiffers, measureDivergence } from './divergence.js';
 import { HostClock } from './host-clock.js';
 import { LogBuffer } from './log-buffer.js';
 
@@ -49,6 +51,8 @@ export class LogCopier {
   fetchedBytes = 0;
   /** Every write that was acknowledged before this time of the monotonic clock has been fetched. */
   caughtUpAtMs: number | undefined;
+  /** Whether the cluster has been found to lack no archived entry, as far as that can be known. */
+  isChecked = false;
   readonly #context: Context;
   readonly #clock: HostClock;
   /** The `connectionCount` at which the cluster's log was last known to continue the history. */
@@ -100,6 +104,39 @@ export class LogCopier {
     // The entries of a damaged object cannot be compared, and the cluster may have others by now.
     if (catalog.contents.unusable.some((lost) => lost.history === id && endOf(lost) > end.idx))
       this.history.endCause ??= 'damaged';
+  }
+
+  /**
+   * Throws OMNIKV_ARCHIVE_DIFFERS if the cluster is proven to lack an archived entry, unless the user gives
+   * those up. The next history would otherwise hide them from every restore of the latest state (Y71).
+   */
+  *requireContinuation(): Task {
+    const { history } = this;
+    if (history?.stored !== undefined) yield* this.#requireEntriesOf(history, history.stored);
+    this.isChecked = true;
+  }
+
+  *#requireEntriesOf(history: ArchiveHistory, stored: Position): Task {
+    const { catalog, onDivergence } = this.#context;
+    // The name of a damaged or cold object still says how far the log had come.
+    const lost = catalog.contents.unusable.filter((object) => object.history === history.id);
+    const end = {
+      history: history.id,
+      idx: lost.reduce((max, object) => Math.max(max, endOf(object)), stored.idx),
+      timeMs: stored.entryMs || stored.timeMs,
+    };
+    const { decidedIdx } = yield* this.#read(Number.MAX_SAFE_INTEGER);
+    if (decidedIdx >= end.idx && (yield* this.#compareTail(stored)) !== 'differs') return;
+    const divergence = yield* measureDivergence(catalog, end, decidedIdx, (tail) =>
+      this.#isLacking(tail, decidedIdx),
+    );
+    if (onDivergence === undefined) throw archiveDiffers(catalog.store.location, divergence);
+    history.endCause ??= 'differs';
+    onDivergence(divergence);
+  }
+
+  *#isLacking(tail: Tail, decidedIdx: number): Task<boolean> {
+    return decidedIdx < tail.idx || (yield* this.#compareTail(tail)) === 'differs';
   }
 
   /** Asks the cluster once. Returns true if more should be fetched without a pause. */
@@ -208,11 +245,8 @@ export class LogCopier {
     const { end } = buffer;
     if (page.decidedIdx < end.idx) return 'differs';
     if (end.anchorIdx > 0) {
-      for (const ours of end.beforeHeld === undefined ? [end] : [end.beforeHeld, end]) {
-        const theirs = yield* this.#readTail(ours.anchorIdx, ours.idx);
-        if (theirs === undefined) return 'compacted';
-        if (!isSameLog(theirs, ours)) return 'differs';
-      }
+      const cause = yield* this.#compareTail(end);
+      if (cause !== undefined) return cause;
     } else {
       // Format 1 stored nothing from before its first snapshot, which has the time of the last entry.
       const theirs = id === FORMAT_1_HISTORY ? yield* this.#findTail(end.idx) : undefined;
@@ -221,6 +255,18 @@ export class LogCopier {
     }
     // If the connection has changed again meanwhile, the next page causes another comparison.
     this.#provenCount = page.connectionCount;
+    this.isChecked = true;
+    return undefined;
+  }
+
+  /** The cluster must have decided the entries up to the tail. */
+  *#compareTail(end: Tail & Pick<Position, 'beforeHeld'>): Task<GapCause | undefined> {
+    if (end.anchorIdx === 0) return 'incomparable';
+    for (const ours of end.beforeHeld === undefined ? [end] : [end.beforeHeld, end]) {
+      const theirs = yield* this.#readTail(ours.anchorIdx, ours.idx);
+      if (theirs === undefined) return 'compacted';
+      if (!isSameLog(theirs, ours)) return 'differs';
+    }
     return undefined;
   }
 
@@ -231,6 +277,8 @@ export class LogCopier {
     // The earlier times of this log may have belonged to another history.
     const start = { ...(yield* this.#findTail(decidedIdx)), timeMs: wallMs, entryMs: 0 };
     passReading(start, reading);
+    // This follows the reads above, because the nodes may get other disks between any two requests.
+    yield* this.requireContinuation();
     const old = this.history;
     const { timeMs: lastMs = 0, peakMs = 0 } = old?.buffer.end ?? {};
     start.peakMs = lastMs > wallMs + CLOCK_TOLERANCE_MS ? lastMs : peakMs;

@@ -4,7 +4,8 @@
  * - Invariant 46: a restore gives a state that the cluster had at that moment, or it fails.
  * - Invariant 47: a reported window can be restored, unless the store was damaged after its last
  *   check. Once the faults have ended, so can the latest state.
- * - Invariant 48: an archiver that returns within the nodes' bound has no gap.
+ * - Invariant 48: an archiver that returns within the nodes' bound has no gap. It begins no history
+ *   behind the archive's end unless an operator gives those entries up, and needs that only after a rollback.
  * - Invariant 56: a restore from a survivor and the archive has every entry that either knows to be
  *   decided.
  */
@@ -76,7 +77,7 @@ export class ArchiveRun {
       intervalMs: prng.pick([50, 200]),
       keepMs: prng.pick([3_000, 10_000, FOREVER_MS]),
       maxBytes: prng.pick([10_000, Infinity, Infinity]),
-      onEvent: (event) => this.#checkEvent(event),
+      onEvent: (event) => this.#checkEvent(event, false),
       onReport: (report, client) => this.#checkReport(report, client),
     };
   }
@@ -108,10 +109,23 @@ export class ArchiveRun {
   #archiveFor(durationMs: number): void {
     const world = this.#world;
     for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += STEP_MS) {
+      const refusal = this.#archivers.find((each) => each.refusal !== undefined)?.refusal;
+      if (refusal !== undefined && !this.#met.has('rollback'))
+        throw new InvariantViolation(48, `the only log was rejected: ${refusal.message}`);
       this.#archivers = this.#archivers.filter(({ isAlive }) => isAlive);
-      if (this.#archivers.length === 0) this.#archivers.push(world.startArchiver(this.#plan));
+      if (this.#archivers.length === 0)
+        this.#archivers.push(world.startArchiver(refusal ? this.#adoption() : this.#plan));
       world.run(STEP_MS);
     }
+  }
+
+  /** The operator answers each refusal with `adopt --yes`, whose archiver then stays. */
+  #adoption(): ArchiverPlan {
+    return {
+      ...this.#plan,
+      onEvent: (event) => this.#checkEvent(event, true),
+      onDivergence: ({ entryCount }) => this.#trace(`${entryCount} entries are given up`),
+    };
   }
 
   #requireHealing(): void {
@@ -307,12 +321,14 @@ export class ArchiveRun {
       throw new InvariantViolation(46, `${window} ends in a state that the cluster never had`);
   }
 
-  #checkEvent(event: ArchiveEvent): void {
+  #checkEvent(event: ArchiveEvent, mayGiveUp: boolean): void {
     this.#trace(JSON.stringify(event));
     if (event.kind !== 'gap') return;
     this.#options.onMark?.('archive began a new history');
     if (!HARMFUL_FAULTS.some((fault) => this.#met.has(fault)))
       throw new InvariantViolation(48, `a gap follows index ${event.fromIdx}: ${event.cause}`);
+    if (event.toIdx < event.fromIdx && !mayGiveUp)
+      throw new InvariantViolation(48, `a log of ${event.toIdx} entries buries ${event.fromIdx}`);
   }
 
   #trace(line: string): void {

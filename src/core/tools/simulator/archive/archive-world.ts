@@ -1,7 +1,7 @@
 /** Runs the real archiver and reader in virtual time. The simulated ports yield a delay in ms. */
 
 import { AssertionCounter } from '../../../base/assert.js';
-import { errorIdOf } from '../../../base/errors.js';
+import { errorIdOf, type OmnikvError } from '../../../base/errors.js';
 import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
 import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
@@ -21,6 +21,8 @@ import { SimulatedStore, StoreClient } from './simulated-store.js';
 export interface SimulatedProcess {
   isAlive: boolean;
   pausedUntilUs: number;
+  /** Set if an archiver has exited because the cluster lacks archived entries. */
+  refusal?: OmnikvError;
 }
 
 export interface ArchiverPlan extends Omit<Context, 'cluster' | 'catalog' | 'host'> {
@@ -53,7 +55,7 @@ export class ArchiveWorld {
     while (this.queue.step(untilUs)) checkAssertions(this.#assertions);
   }
 
-  /** The archiver exits if it meets another writer. Any other error is thrown by `run`. */
+  /** The archiver exits if it meets another writer or a newer archive. Any other error is thrown by `run`. */
   startArchiver(plan: ArchiverPlan): SimulatedProcess {
     const { cluster, queue } = this;
     const client = new StoreClient(this.store, this.#prng);
@@ -97,7 +99,8 @@ export class ArchiveWorld {
           if (next.done !== true) this.queue.after((next.value as number) * 1_000, step);
         } catch (error) {
           checkAssertions(this.#assertions);
-          if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
+          if (errorIdOf(error) === 'OMNIKV_ARCHIVE_DIFFERS') owner.refusal = error as OmnikvError;
+          else if (errorIdOf(error) !== 'OMNIKV_DATA_IN_USE') throw error;
           owner.isAlive = false;
         }
       }

@@ -51,7 +51,7 @@ export const INVARIANTS = {
   45: 'a replacement shows whole or not at all, and each write is in the store or in the replaced data',
   46: 'a restore gives a state that the cluster had at that moment, or fails',
   47: 'a window that the archiver reported can be restored',
-  48: 'an archiver that returns within the bound of the nodes has no gap',
+  48: 'an archiver that returns within the bound of the nodes has no gap, and no older log buries an archive',
   49: 'no process spins while it waits',
   50: "a command of a user's machine fails on all nodes or on none, as its one decided record says",
   51: 'a subscriber gets every message from its SUBSCRIBE on, once and in order, and no earlier one',
