@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
+import { OtherClusterError } from '../../../src/core/logic/wire/other-cluster-error.js';
 import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
 import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
@@ -130,9 +131,9 @@ describe('a caller with a certificate', () => {
     ['writer', 'INVALID_PURPOSE'],
   ] as const)('does not trust a server with the certificate "%s"', async (name, text) => {
     const node = await world.node(1, trusting(keys[name], keys.node1), { scheduler });
-    expect(await world.client(node.endpoint, keys.writer)).toMatchObject(
-      failing('OMNIKV_CERTIFICATE', text),
-    );
+    const result = await world.client(node.endpoint, keys.writer);
+    expect(result).toMatchObject(failing('OMNIKV_CERTIFICATE', text));
+    expect(result instanceof OtherClusterError).toBe(name === 'stranger');
     expect(node.clients).toEqual([]);
   });
 

@@ -16,6 +16,7 @@ import type {
   ClientRequestBody,
   ServerReplyBody,
 } from '../../../src/core/logic/wire/client-messages.js';
+import { OtherClusterError } from '../../../src/core/logic/wire/other-cluster-error.js';
 import { CountingRandom, VirtualTime } from './virtual-time.js';
 import { unixEndpoint } from '../../../src/core/base/endpoint.js';
 import { openHandle, type Client } from '../../support/handle.js';
@@ -47,6 +48,8 @@ export interface FakeNode {
   connectCount: number;
   script: (request: ClientRequest, count: number) => Fault;
   connectError: ErrorId;
+  /** Whether a node of another cluster answers while this one is down. */
+  isOtherCluster?: boolean;
 }
 
 const SERVE: Fault = { kind: 'serve' };
@@ -229,5 +232,7 @@ export function always(fault: Fault): FakeNode['script'] {
 }
 
 function unreachable(node: FakeNode): OmnikvError {
+  if (node.isOtherCluster === true)
+    return new OtherClusterError('OMNIKV_CERTIFICATE', 'it belongs to another cluster');
   return new OmnikvError(node.connectError, `node ${node.pid} cannot be reached`);
 }

@@ -8,9 +8,11 @@ import {
 } from '../../../src/core/runtime/client/dispatch/address-book.js';
 import { MEMBERS_PERIOD_MS } from '../../../src/core/runtime/client/dispatch/member-follower.js';
 import { openHandle, type Client, type Connector } from '../../../src/core/runtime/client/index.js';
+import { Claims } from '../../../src/core/runtime/client/coordination/claims.js';
+import { CLUSTER_REPLACED_AFTER_MS } from '../../../src/core/base/limits.js';
 import { formatEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.js';
 import { OmnikvError } from '../../../src/core/base/errors.js';
-import { answerOf, FakeCluster } from './fake-cluster.js';
+import { always, answerOf, FakeCluster, refused } from './fake-cluster.js';
 import { CountingRandom } from './virtual-time.js';
 
 const GET = { kind: 'get', key: 'k', consistency: 'linearizable' } as const;
@@ -204,5 +206,141 @@ describe('a client with seeds', () => {
       code: 'OMNIKV_UNREACHABLE',
       message: expect.stringContaining('node 2 at db2:1 does not answer') as string,
     });
+  });
+});
+
+describe('another cluster at the address of a member', () => {
+  const PERSISTENT = { deadlineMs: Infinity, isPersistent: true };
+  const SHORT_MS = CLUSTER_REPLACED_AFTER_MS - 1_000;
+  const LOCK = { name: 'l', limit: 1, ttlMs: 120_000, label: '', waits: true, timeoutMs: Infinity };
+
+  function stopMembers({ cluster }: World, others: 'down' | 'deaf' = 'down'): void {
+    for (const pid of [1, 2, 3]) cluster.kill(pid);
+    for (const pid of [2, 3]) cluster.node(pid).state = others;
+    cluster.node(1).isOtherCluster = true;
+  }
+
+  function track(call: Promise<unknown>): () => unknown {
+    let outcome: unknown = 'pending';
+    const settle = (result: unknown) => (outcome = result);
+    call.then(settle, settle);
+    return () => outcome;
+  }
+
+  function claimIn(world: World, request: { readonly outageMs?: number } = {}) {
+    const { time, cluster } = world;
+    cluster.machine.apply(cluster.machine.appliedIdx, { kind: 'level', level: 2 });
+    const { client } = world.connect(['db1'], world.list);
+    const ports = { clock: time, scheduler: time, random: new CountingRandom() };
+    const events: unknown[] = [];
+    new Claims(client.sender, ports).open(
+      { ...LOCK, isPersistent: false, ...request },
+      {
+        held: () => events.push('held'),
+        busy: () => events.push('busy'),
+        failed: ({ code }) => events.push(code),
+        lost: ({ code }) => events.push(code),
+      },
+    );
+    return events;
+  }
+
+  it.each(['down', 'deaf'] as const)(
+    'ends a persistent call if the other members stay %s, and then every later one',
+    async (others) => {
+      const world = new World();
+      stopMembers(world, others);
+      const { client } = world.connect(['db1'], world.list);
+      const first = track(client.send(GET, PERSISTENT));
+      await world.time.pass(SHORT_MS);
+      expect(first()).toBe('pending');
+      await world.time.pass(3_000);
+      expect(first()).toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
+      const second = track(client.send(GET, PERSISTENT));
+      await world.time.pass(2_000);
+      expect(second()).toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
+    },
+  );
+
+  it('ends no call in any number of shorter outages', async () => {
+    const world = new World();
+    const { client } = world.connect(['db1'], world.list);
+    for (let round = 0; round < 3; round++) {
+      stopMembers(world);
+      const call = client.send(GET, PERSISTENT);
+      await world.time.pass(SHORT_MS);
+      world.cluster.lead(2);
+      world.cluster.node(2).state = 'up';
+      expect(await world.time.until(call)).toMatchObject({ kind: 'value' });
+    }
+  });
+
+  it('does not count the time in which the client had no call', async () => {
+    const world = new World();
+    stopMembers(world);
+    const { client } = world.connect(['db1'], world.list);
+    await expect(world.get(client)).rejects.toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
+    await world.time.pass(10 * CLUSTER_REPLACED_AFTER_MS);
+    const call = track(client.send(GET, PERSISTENT));
+    await world.time.pass(SHORT_MS);
+    expect(call()).toBe('pending');
+  });
+
+  it.each<[string, (cluster: FakeCluster) => void]>([
+    ['a member without a quorum answers', (cluster) => (cluster.node(2).state = 'up')],
+    ['a member is full', (cluster) => (cluster.node(2).connectError = 'OMNIKV_TOO_MANY_CLIENTS')],
+    [
+      'the server is no omnikv node',
+      (cluster) => {
+        cluster.node(1).isOtherCluster = false;
+        cluster.node(1).connectError = 'OMNIKV_CERTIFICATE';
+      },
+    ],
+  ])('never ends a persistent call while %s', async (_name, change) => {
+    const world = new World();
+    stopMembers(world);
+    world.cluster.node(2).script = always(answerOf(refused('OMNIKV_NO_QUORUM')));
+    change(world.cluster);
+    const call = track(world.connect(['db1'], world.list).client.send(GET, PERSISTENT));
+    await world.time.pass(4 * CLUSTER_REPLACED_AFTER_MS);
+    expect(call()).toBe('pending');
+  });
+
+  it.each([[[1]], [[1, 2, 3]]])(
+    'is reported instead of the last answer of a stopping node, if it has the addresses %j',
+    async (pids) => {
+      const world = new World();
+      world.cluster.node(1).script = always(answerOf(refused('OMNIKV_SHUTTING_DOWN')));
+      const call = track(world.connect(['db1'], world.list).client.send(GET, PERSISTENT));
+      await world.time.pass(100);
+      stopMembers(world);
+      for (const pid of pids) world.cluster.node(pid).isOtherCluster = true;
+      await world.time.pass(CLUSTER_REPLACED_AFTER_MS + 2_000);
+      expect(call()).toMatchObject({ code: 'OMNIKV_CERTIFICATE' });
+    },
+  );
+
+  it('tells the holder of a lock before its TTL has passed', async () => {
+    const world = new World();
+    const events = claimIn(world);
+    await world.time.pass(1_000);
+    stopMembers(world);
+    await world.time.pass(LOCK.ttlMs / 4 + SHORT_MS - 1_000);
+    expect(events).toEqual(['held']);
+    await world.time.pass(5_000);
+    expect(events).toEqual(['held', 'OMNIKV_LOCK_LOST']);
+  });
+
+  it.each([
+    [10_000, 'held'],
+    [2 * CLUSTER_REPLACED_AFTER_MS, 'OMNIKV_CERTIFICATE'],
+  ])('lets a lock that waits for an outage of %i ms end as %s', async (outageMs, event) => {
+    const world = new World();
+    stopMembers(world);
+    const events = claimIn(world, { outageMs: 600_000 });
+    await world.time.pass(outageMs);
+    world.cluster.node(1).state = 'up';
+    await world.time.pass(2_000);
+    expect(events).toEqual([event]);
   });
 });

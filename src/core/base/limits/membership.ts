@@ -22,6 +22,8 @@ export const ABANDONED_CHECK_MS = 10_000;
 export const ABANDONED_WATCH_MS = 30 * 24 * 60 * 60 * 1_000;
 /** A gateway or an archiver follows a successor once its cluster has had no quorum for this long (N48). */
 export const SUCCESSOR_WAIT_MS = 30_000;
+/** A client gives up its cluster once only another one has answered at its addresses for this long (C10). */
+export const CLUSTER_REPLACED_AFTER_MS = 25_000;
 /**
  * A node that lacks a quorum for up to this many heartbeat rounds, or this long if that is more, has
  * only seen an election, and still counts as having had a quorum (N35).

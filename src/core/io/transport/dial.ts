@@ -77,7 +77,7 @@ export type DialFailure =
   /** Another cluster or another node answered. */
   | { readonly kind: 'wrongNode'; readonly detail: string }
   /** This end has no certificate, or does not accept that of the other end. */
-  | { readonly kind: 'certificate'; readonly detail: string }
+  | { readonly kind: 'certificate'; readonly detail: string; readonly isOtherCluster?: true }
   | { readonly kind: 'otherMembership'; readonly detail: string }
   | { readonly kind: 'rejected'; readonly reason: RejectionReason; readonly detail: string }
   | { readonly kind: 'protocolError'; readonly detail: string };
@@ -185,8 +185,11 @@ function connectToNode(
       }
       // Let the handshake's last message leave, so that the other end can log who called.
       socket.end(() => socket.destroy());
-      if ('problem' in found) fail({ kind: 'certificate', detail: found.detail });
-      else fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
+      if (!('problem' in found))
+        fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
+      else if (found.problem === 'otherCluster')
+        fail({ kind: 'certificate', detail: found.detail, isOtherCluster: true });
+      else fail({ kind: 'certificate', detail: found.detail });
     },
     onFailed(error) {
       if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });

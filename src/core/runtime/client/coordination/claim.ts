@@ -10,6 +10,7 @@ import type { TicketState } from '../../../logic/kv/model/ticket.js';
 import type { ReplyTo } from '../../../logic/kv/operations/index.js';
 import type { Acquire } from '../../../logic/kv/operations/locks.js';
 import { MAX_LONG_POLL_MS } from '../../../base/limits.js';
+import { OtherClusterError } from '../../../logic/wire/other-cluster-error.js';
 import type { Sender } from '../client.js';
 import { Cancellation } from '../dispatch/cancellation.js';
 import type { ClientPorts } from '../dispatch/connector.js';
@@ -166,6 +167,11 @@ export class Claim implements Renewable {
     }
   }
 
+  /** A waiter learns of the replacement from its own poll. */
+  replaced(cause: OmnikvError): void {
+    this.lose(this.#lostError(`its cluster was replaced: ${cause.message}`, cause));
+  }
+
   get #ageMs(): number {
     return this.#context.ports.clock.nowMs() - this.#confirmedAtMs;
   }
@@ -224,8 +230,10 @@ export class Claim implements Renewable {
     }
   }
 
-  #mayOutlast({ code }: OmnikvError): boolean {
-    return OUTAGE_ERRORS.has(code) && this.#context.ports.clock.nowMs() < this.#outageEndsAtMs;
+  #mayOutlast(error: OmnikvError): boolean {
+    // During an outage, a stray cluster at one address may be all that answers.
+    const isOutage = OUTAGE_ERRORS.has(error.code) || error instanceof OtherClusterError;
+    return isOutage && this.#context.ports.clock.nowMs() < this.#outageEndsAtMs;
   }
 
   #poll(): void {
@@ -304,8 +312,8 @@ export class Claim implements Renewable {
     for (const done of this.#onFinished.splice(0)) done();
   }
 
-  #lostError(reason: string): OmnikvError {
-    return new OmnikvError('OMNIKV_LOCK_LOST', `lock ${this.#name} was lost: ${reason}`);
+  #lostError(reason: string, cause?: OmnikvError): OmnikvError {
+    return new OmnikvError('OMNIKV_LOCK_LOST', `lock ${this.#name} was lost: ${reason}`, { cause });
   }
 
   #timeoutError(): OmnikvError {

@@ -7,6 +7,7 @@
 import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.js';
 import type { TicketState } from '../../../logic/kv/model/ticket.js';
 import type { Sender } from '../client.js';
+import { ClusterReplacedError } from '../dispatch/cluster-replacement.js';
 import type { ClientPorts } from '../dispatch/connector.js';
 import { Alarm } from './alarm.js';
 import { persistent } from './persistent.js';
@@ -44,6 +45,8 @@ export interface Renewable {
   /** When the last confirmed acquire or renewal was sent. The TTL cannot have started earlier. */
   readonly confirmedAtMs: number;
   renewed(state: TicketState, sentAtMs: number): void;
+  /** The cluster that has the ticket was replaced, so no renewal will be confirmed. */
+  replaced(cause: ClusterReplacedError): void;
 }
 
 export class Renewals {
@@ -132,7 +135,9 @@ export class Renewals {
           states.forEach((state, at) => this.#owners.get(tickets[at]!)?.renewed(state, sentAtMs));
           finish();
         },
-        reject: () => {
+        reject: (error) => {
+          if (error instanceof ClusterReplacedError)
+            for (const ticket of tickets) this.#owners.get(ticket)?.replaced(error);
           pauseMs = RETRY_MS;
           finish();
         },

@@ -69,6 +69,8 @@ export interface Ending {
   readonly reachableCount: number;
   /** The last connection error, if there was one. */
   readonly connectError: OmnikvError | undefined;
+  /** Why the client cannot use the cluster any more. This outranks what a node has said before. */
+  readonly lockout: OmnikvError | undefined;
 }
 
 const STILL_MOVING =
@@ -77,6 +79,7 @@ const STILL_MOVING =
 /** Returns the error for a call that got no response by its deadline, or that fails early. */
 export function errorOf(ending: Ending): OmnikvError {
   if (ending.isInDoubt) return unknownOutcome(ending);
+  if (ending.lockout !== undefined) return ending.lockout;
   if (ending.isLinkMoving) {
     const message = `no answer within ${Math.round(ending.waitedMs)} ms${STILL_MOVING}`;
     return new OmnikvError('OMNIKV_TIMEOUT', message);

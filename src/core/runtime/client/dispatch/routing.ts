@@ -181,15 +181,23 @@ export class Routing {
     });
   }
 
-  /** Whether a majority of the nodes has rejected this client's certificate since `sinceMs`. */
-  isRejectedSince(sinceMs: number): boolean {
+  /** Whether no connection is open, and one to each node has failed since `sinceMs`. */
+  haveAllFailedSince(sinceMs: number): boolean {
+    return this.#pids.every((pid) => {
+      const { isOpen, lastFailureMs } = this.#health.get(pid)!;
+      return !isOpen && lastFailureMs >= sinceMs;
+    });
+  }
+
+  /** Returns a rejection of this client's certificate, if a majority has sent one since `sinceMs`. */
+  rejectionSince(sinceMs: number): OmnikvError | undefined {
     const rejecting = this.#counted().filter((pid) => {
       const { lastError, lastFailureMs } = this.#health.get(pid)!;
       const code = lastError?.code;
       const isRejection = code === 'OMNIKV_CERTIFICATE' || code === 'OMNIKV_NOT_ALLOWED';
       return isRejection && lastFailureMs >= sinceMs;
     });
-    return 2 * rejecting.length > this.nodeCount;
+    return 2 * rejecting.length > this.nodeCount ? this.lastErrorOf(rejecting) : undefined;
   }
 
   /** Whether so many nodes refuse connections that the rest are not a majority. */
