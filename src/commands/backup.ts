@@ -22,7 +22,12 @@ import { DEFAULT_KEEP, retentionOf } from '../core/io/config/backup-config.js';
 import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
 import { detectSupervision } from '../core/io/platform/supervisor.js';
 import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
-import { isRemote, storeMountPoint, withCredential } from '../core/management/cluster/index.js';
+import {
+  isRemote,
+  storeMountPoint,
+  withCredential,
+  withResolvedLinks,
+} from '../core/management/cluster/index.js';
 import {
   archiverNameOf,
   followArchive,
@@ -214,7 +219,7 @@ export default class Backup extends ClusterCommand {
   async #follow(directory: string, flags: FollowFlags): Promise<void> {
     const source =
       flags.members === undefined
-        ? { location: this.reachCluster(flags) }
+        ? { location: withResolvedLinks(this.reachCluster(flags)) }
         : {
             enrolment: {
               ...(await this.#enrolmentOf(flags.members, flags)),

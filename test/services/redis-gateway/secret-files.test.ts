@@ -47,7 +47,7 @@ beforeEach(() => {
   const log = (event: string): void => void events.push(event);
   files = new SecretFiles({
     what: 'password',
-    paths: [file],
+    paths: () => [file],
     load: () => current !== (current = rereadPassword(file, undefined)),
     scheduler: new ManualScheduler(),
     logger: { info: log, warn: log, error: log },

@@ -19,7 +19,12 @@ import {
   type Settings,
   type ValueRule,
 } from './setting.js';
-import { readSettingFlags, readSettingsFile, type SettingFlags } from './settings-file.js';
+import {
+  readSettingFlags,
+  readSettingsFile,
+  withSurvivingPaths,
+  type SettingFlags,
+} from './settings-file.js';
 import type { BACKUP_KEYS } from './settings-keys.js';
 import { readTemplate } from './templates.js';
 
@@ -97,7 +102,11 @@ export function readBackupConfig({ layout, fileSystem }: Place): BackupConfig | 
   if (appendOnly && maxSize !== undefined)
     throw invalid('append_only and max_size exclude each other');
   const { origin: _origin, ...others } = config;
-  return { ...others, location };
+  return withSurvivingPaths(layout, { ...others, location }, [
+    'location',
+    'keyFile',
+    'credentialsFile',
+  ]);
 }
 
 /** Returns undefined without a location. Throws `OMNIKV_USAGE`. */

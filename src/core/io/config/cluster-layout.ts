@@ -12,13 +12,16 @@
 
 import { startNodes } from '../../base/advice/index.js';
 import { unixEndpoint, type Endpoints } from '../../base/endpoint.js';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 
 import { OmnikvError } from '../../base/errors.js';
 import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { DISK_FOLDER } from '../../base/disk-folder.js';
+import { isLinkGone, type DirectoryLinks } from './directory-links.js';
 import { readSocketPointer } from './socket-pointer.js';
+
+export const FOLDERS = ['config', 'data', 'logs', 'run', 'tls'] as const;
 
 const NODE_FILE = /^node([1-9][0-9]{0,9})\.toml$/;
 const NODE_DATA = /^node([1-9][0-9]{0,9})$/;
@@ -32,6 +35,11 @@ export interface ClusterLayoutOptions {
    * for a process whose working directory is the cluster directory.
    */
   readonly isRelative?: boolean;
+  /**
+   * Makes the paths in linked folders bypass the links, so that they stay valid when the directory is
+   * deleted. Only for a process that keeps running, and never moves or removes the folders.
+   */
+  readonly links?: DirectoryLinks | undefined;
   /** See `withGateway`. */
   readonly gatewayName?: string;
 }
@@ -84,29 +92,31 @@ export class ClusterLayout {
   /** Names the archiver's process, and says what it does or how it has ended. */
   readonly backupRunFile: string;
   readonly backupLogFile: string;
+  readonly links: DirectoryLinks | undefined;
   readonly #root: string;
   readonly #fileSystem: FileSystem;
 
   constructor(options: ClusterLayoutOptions) {
     this.directory = resolve(options.directory);
     this.#root = options.isRelative === true ? '.' : this.directory;
-    this.configDirectory = join(this.#root, 'config');
+    this.links = options.links;
+    this.configDirectory = this.pathOf('config');
     this.clusterFile = join(this.configDirectory, 'cluster.toml');
     this.destroyedFile = `${this.clusterFile}.destroyed`;
     this.originFile = `${this.clusterFile}.origin`;
-    this.dataDirectory = join(this.#root, 'data');
-    this.logDirectory = join(this.#root, 'logs');
-    this.runDirectory = join(this.#root, 'run');
+    this.dataDirectory = this.pathOf('data');
+    this.logDirectory = this.pathOf('logs');
+    this.runDirectory = this.pathOf('run');
     this.cliLockFile = join(this.runDirectory, 'cli.lock');
     this.linksFile = join(this.runDirectory, 'links.json');
     this.unusedFile = join(this.runDirectory, 'unused');
     this.dashboardFile = join(this.runDirectory, 'dashboard.json');
     this.dashboardWritersFile = join(this.runDirectory, 'dashboard.writers');
     this.socketPointerFile = join(this.runDirectory, 'sockets');
-    this.clientCredentialsFile = join(this.#root, 'tls', 'client.pem');
+    this.clientCredentialsFile = this.pathOf('tls/client.pem');
     this.knownMembersFile = join(this.runDirectory, 'members.json');
-    this.authorityFile = join(this.#root, 'tls', 'ca.pem');
-    this.authorityKeyFile = join(this.#root, 'tls', 'ca.key');
+    this.authorityFile = this.pathOf('tls/ca.pem');
+    this.authorityKeyFile = this.pathOf('tls/ca.key');
     this.redisConfigFile = join(this.configDirectory, 'redis.toml');
     this.gatewayName = options.gatewayName ?? 'redis';
     this.redisRunFile = join(this.runDirectory, `${this.gatewayName}.json`);
@@ -127,14 +137,48 @@ export class ClusterLayout {
       directory: this.directory,
       fileSystem: this.#fileSystem,
       isRelative,
+      links: this.links,
       gatewayName,
     });
   }
 
-  /** Makes an absolute path relative if this layout is relative and contains the path. */
+  /** The path of a name such as `data/node1`. */
+  pathOf(name: string): string {
+    const [first = '', ...rest] = name.split('/');
+    const target = FOLDERS.some((folder) => folder === first) ? this.links?.get(first) : undefined;
+    return target === undefined ? this.presentPathOf(name) : join(target, ...rest);
+  }
+
+  /** Like `pathOf`, but through the links as they are now, which the next start will follow. */
+  presentPathOf(name: string): string {
+    return join(this.#root, name);
+  }
+
+  /** The inverse of `pathOf`, for a layout that is not relative. */
+  nameOf(path: string): string {
+    // One linked folder may contain another, so the shortest name within a folder is the right one.
+    const [inner] = FOLDERS.map((folder) => ({ folder, rest: relative(this.pathOf(folder), path) }))
+      .filter(({ folder, rest }) => this.links?.has(folder) === true && !rest.startsWith('..'))
+      .sort((a, b) => a.rest.length - b.rest.length);
+    return inner === undefined ? relative(this.directory, path) : join(inner.folder, inner.rest);
+  }
+
+  /** Converts an absolute path inside the directory to the form that the paths of this layout have. */
   localPath(path: string): string {
     const prefix = `${this.directory}/`;
-    return path.startsWith(prefix) ? join(this.#root, path.slice(prefix.length)) : path;
+    return path.startsWith(prefix) ? this.pathOf(path.slice(prefix.length)) : path;
+  }
+
+  /**
+   * Returns a path from the settings, or its former target if it led through a link that is gone. Until
+   * then, a user may point the link elsewhere, and the nodes know an archive by the path as it was given.
+   */
+  survivingPath(path: string): string {
+    const prefix = `${this.directory}/`;
+    if (!path.startsWith(prefix)) return path;
+    const [first = '', ...rest] = path.slice(prefix.length).split('/');
+    const target = this.links?.get(first);
+    return target !== undefined && isLinkGone(this.directory, first) ? join(target, ...rest) : path;
   }
 
   nodeConfigFile(pid: number): string {

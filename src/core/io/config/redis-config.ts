@@ -7,7 +7,12 @@ import type { FileSystem } from '../platform/ports/index.js';
 import type { ClusterLayout } from './cluster-layout.js';
 import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.js';
 import { parsedText, pathIn, SWITCH, textWhere, whole, type Settings } from './setting.js';
-import { readSettingFlags, readSettingsFile, type SettingFlags } from './settings-file.js';
+import {
+  readSettingFlags,
+  readSettingsFile,
+  withSurvivingPaths,
+  type SettingFlags,
+} from './settings-file.js';
 import type { REDIS_KEYS } from './settings-keys.js';
 
 export const DEFAULT_REDIS_PORT = 6_379;
@@ -73,7 +78,12 @@ export function readRedisConfig(cluster: {
 }): RedisConfig | undefined {
   const { layout, fileSystem } = cluster;
   const file = { fileSystem, path: layout.redisConfigFile, name: 'config/redis.toml' };
-  return readSettingsFile(settingsIn(layout.directory), file);
+  const config = readSettingsFile(settingsIn(layout.directory), file);
+  return config && withSurvivingFiles(layout, config);
+}
+
+export function withSurvivingFiles(layout: ClusterLayout, config: RedisConfig): RedisConfig {
+  return withSurvivingPaths(layout, config, ['passwordFile', 'certificateFile', 'keyFile']);
 }
 
 /** Returns only the settings that were given. Throws `OMNIKV_USAGE`. */

@@ -1,6 +1,7 @@
 /** Reads a TOML file without sections, and the flags for the same settings, from one table. */
 
 import { OmnikvError } from '../../base/errors.js';
+import type { ClusterLayout } from './cluster-layout.js';
 import { configError, shown, type ConfigProblem } from './config-problem.js';
 import { unknownKey, type Settings, type ValueRule } from './setting.js';
 import { readTomlDocument, type ReadTomlOptions } from './toml-document.js';
@@ -56,4 +57,16 @@ export function readSettingFlags<Config>(
 
 function describeInvalid(name: string, setting: ValueRule, raw = 'invalid'): string {
   return `${name} is ${setting.mayBeSecret ? 'invalid' : shown(raw)}; allowed: ${setting.allowed}`;
+}
+
+/** Applies `ClusterLayout.survivingPath` to those of the named settings that are given. */
+export function withSurvivingPaths<
+  Name extends string,
+  Config extends Partial<Record<Name, unknown>>,
+>(layout: Pick<ClusterLayout, 'survivingPath'>, config: Config, names: readonly Name[]): Config {
+  const paths = names.flatMap((name) => {
+    const path = config[name];
+    return typeof path === 'string' ? [[name, layout.survivingPath(path)] as const] : [];
+  });
+  return { ...config, ...Object.fromEntries(paths) };
 }

@@ -8,7 +8,8 @@
  *
  * A data directory is never recreated. If it is gone or replaced at two checks in a row, the
  * node exits, because it would otherwise acknowledge writes that are lost. A node that uses paths
- * relative to the cluster directory is not affected when the whole cluster directory moves.
+ * relative to the cluster directory is not affected when the whole cluster directory moves. Nor does it
+ * need that directory to reach a linked folder, because its layout has the link's target.
  */
 
 import { stat } from 'node:fs/promises';
@@ -83,6 +84,7 @@ export class RunFileWatchdog {
     // warm the kernel's cache for the synchronous calls below. They run one after another, as the
     // pool has only four threads.
     const paths = [`${this.#dataPath}/IDENTITY`, layout.socketPointerFile, layout.clusterFile];
+    if (layout.links?.has('data') === true) paths.push(layout.presentPathOf('data'));
     for (const path of paths) await stat(path).catch(() => undefined);
     if (this.#isStopped) return;
     try {
@@ -110,7 +112,11 @@ export class RunFileWatchdog {
   }
 
   #dataProblem(): string | undefined {
-    const { fileSystem } = this.#options;
+    const { fileSystem, layout, pid } = this.#options;
+    // If a link leads to other data now, the next start would lack the writes that this node accepts.
+    const present = layout.presentPathOf(`data/node${pid}`);
+    const next = present === this.#dataPath ? undefined : fileSystem.status(present)?.identity;
+    if (next !== undefined && next !== this.#dataIdentity) return `${present} was exchanged`;
     const path = this.#dataPath;
     const identity = fileSystem.status(path)?.identity;
     if (identity === undefined) return `${path} was moved or removed`;

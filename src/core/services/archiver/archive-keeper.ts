@@ -157,6 +157,7 @@ export class ArchiveKeeper {
     for (let heardAtMs = nowMs(); await pause(CHECK_MS, signal);) {
       if (await this.#hasQuorum()) heardAtMs = nowMs();
       if (nowMs() - heardAtMs > CUT_OFF_MS) return;
+      if (this.#options.cluster.layout.survivingPath(config.location) !== config.location) return;
       if (((await credentialsTextOf(config)) ?? credentials) !== credentials) return;
     }
     const untilMs = nowMs() + CATCH_UP_MS;

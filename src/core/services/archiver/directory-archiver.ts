@@ -26,7 +26,7 @@ import { TakeOver } from './take-over.js';
 
 /** Runs until it is stopped, the backup is turned off, or the cluster is gone. */
 export async function serveDirectory(context: CompanionContext<SupervisedStart>): Promise<void> {
-  const cluster = findCluster({ directory: context.directory });
+  const cluster = findCluster({ directory: context.directory, links: context.links });
   const logger = context.openLog(cluster.layout.backupLogFile, 'backup');
   const own = {
     ...machine.processes.current(),

@@ -41,12 +41,7 @@ export async function checkBackup(
   config: BackupConfig,
 ): Promise<BackupAccess> {
   const location = resolveLocation(config.location);
-  const own = [
-    layout.dataDirectory,
-    layout.runDirectory,
-    layout.configDirectory,
-    layout.logDirectory,
-  ];
+  const own = ['data', 'run', 'config', 'logs'].map((name) => `${layout.directory}/${name}`);
   const isWithin = (inner: string, outer: string): boolean => `${inner}/`.startsWith(`${outer}/`);
   if (own.some((path) => isWithin(location, path) || isWithin(path, location)))
     throw unusable(`an archive in ${location} would be among the cluster's own files`);

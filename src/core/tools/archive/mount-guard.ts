@@ -49,6 +49,9 @@ export class MountGuard {
    * mounts than the running archiver, which would then wait for a disk that it never had.
    */
   async check({ isTrial = false } = {}): Promise<void> {
+    // A write would create the deleted directory again. The archiver's next turn uses the link's target.
+    if ((this.#cluster.layout?.survivingPath(this.#location) ?? this.#location) !== this.#location)
+      throw new StoreError('unavailable', `the link to ${this.#location} was removed`);
     const { mountPoint, isSeparate } = await this.#findDisk().catch((error: unknown) => {
       throw storeError(`listing ${this.#location}`, error);
     });

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { readDirectoryLinks, type DirectoryLinks } from '../../../io/config/directory-links.js';
 import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';
@@ -16,6 +17,7 @@ const PROGRESS_MS = 1_000;
 
 export interface CompanionContext<Settings = object> {
   readonly directory: string;
+  readonly links: DirectoryLinks;
   readonly settings: Settings & StartMessage;
   readonly isSupervised: boolean;
   /** Aborts when the process is to stop. */
@@ -39,8 +41,10 @@ export function runCompanion<Settings>(
     const [settings] = (await once(process, 'message')) as [Settings & StartMessage];
     requireNode();
     const isSupervised = settings.supervisedAs !== undefined;
+    const directory = process.argv[2]!;
     await serve({
-      directory: process.argv[2]!,
+      directory,
+      links: settings.links ? new Map(settings.links) : readDirectoryLinks(directory),
       settings,
       isSupervised,
       signal: stopping.signal,

@@ -24,6 +24,7 @@ import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
 import { systemKind } from '../../../io/platform/system.js';
 import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.js';
 import { holdsCluster, type Place } from './find-cluster.js';
+import { realPathOf } from './ignore-files.js';
 import { ownerOf } from './own-files.js';
 
 const COPY = z.object({
@@ -58,7 +59,7 @@ export interface ClusterIdentity extends Omit<Home, 'folders' | 'times'> {
 
 /** `copy` is undefined in the original. `directories` lists the other paths that reach the same data. */
 export function identifyCluster(place: Place): ClusterIdentity {
-  const own = foldersOf(place.layout.directory, nodesOf(place));
+  const own = foldersOf(place.layout, nodesOf(place));
   const found = readHomes(place).map((home) => compare(place, own, home));
   const worst = found.find(({ shared }) => shared) ?? found.find(({ copy }) => copy);
   return worst ?? found[0] ?? { directories: [] };
@@ -130,7 +131,7 @@ export function requireSeparate(place: Place, ...changed: ('config' | 'tls')[]):
 export function isForeignArchive(place: Place, location: string): boolean {
   const { copy } = identifyCluster(place);
   const real = attempt(() => realpathSync(location));
-  const isInside = real?.startsWith(`${realpathSync(place.layout.directory)}/`) === true;
+  const isInside = real?.startsWith(`${realPathOf(place.layout.directory)}/`) === true;
   return copy !== undefined && !copy.archives.includes(location) && !isInside;
 }
 
@@ -138,11 +139,11 @@ export function isForeignArchive(place: Place, location: string): boolean {
 export function storeIdentity(place: Place, { directories, archive, copy }: ClusterIdentity): void {
   const { layout, fileSystem } = place;
   const nodes = nodesOf(place);
-  const folders = foldersOf(layout.directory, nodes);
-  const all = [realpathSync(layout.directory), ...directories];
-  const times = Object.fromEntries(nodes.map((node) => [node, arrivalOf(layout.directory, node)]));
+  const folders = foldersOf(layout, nodes);
+  const all = [realPathOf(layout.directory), ...directories];
+  const times = Object.fromEntries(nodes.map((node) => [node, arrivalOf(layout, node)]));
   const text = `${JSON.stringify({ folders, times, directories: all, archive, copy })}\n`;
-  const paths = nodes.map((node) => join(layout.directory, node, 'home.json'));
+  const paths = nodes.map((node) => layout.pathOf(`${node}/home.json`));
   const outdated = paths.filter((path) => textOf(path) !== text);
   // The owner could not read a file that root has written.
   if (outdated.length === 0 || otherOwnerOf(layout, layout.pids()) !== undefined) return;
@@ -174,10 +175,11 @@ function nodesOf(place: Place): readonly string[] {
 
 /** Data of releases up to 0.10.0 has no record, but its `config/` may name the original. */
 function readHomes(place: Place): readonly Home[] {
-  const { directory, originFile, backupConfigFile, clusterFile } = place.layout;
+  const { layout } = place;
+  const { originFile, backupConfigFile, clusterFile } = layout;
   const nodes = nodesOf(place);
   const homes = nodes.flatMap((node) => {
-    return attempt(() => HOME.parse(JSON.parse(textOf(join(directory, node, 'home.json'))))) ?? [];
+    return attempt(() => HOME.parse(JSON.parse(textOf(layout.pathOf(`${node}/home.json`))))) ?? [];
   });
   if (homes.length > 0 || nodes.length === 0) return homes;
   const clusterId = /[0-9a-f]{32}/.exec(textOf(clusterFile))?.[0] ?? '';
@@ -211,10 +213,17 @@ export function mayBeAlive({ osPid, bootId }: ProcessIdentity): boolean {
   return isThisBoot && attempt(() => process.kill(osPid, 0)) === true;
 }
 
-function foldersOf(directory: string, nodes: readonly string[]): Folders {
+/** The path of any directory, or the layout of this one, which may have outlived its links. */
+type Directory = string | Place['layout'];
+
+function pathIn(directory: Directory, name: string): string {
+  return typeof directory === 'string' ? join(directory, name) : directory.pathOf(name);
+}
+
+function foldersOf(directory: Directory, nodes: readonly string[]): Folders {
   const inNodes = nodes.flatMap((node) => [node, `${node}/log`, `${node}/snap`]);
   const pairs = ['.', 'config', 'tls', 'data', 'run', ...inNodes].flatMap((name) => {
-    const stamp = stampOf(join(directory, name));
+    const stamp = stampOf(pathIn(directory, name));
     return stamp === undefined ? [] : [[name, stamp] as const];
   });
   return Object.fromEntries(pairs);
@@ -234,8 +243,8 @@ function stampOf(path: string): string | undefined {
  * time of creation. A file system that has neither time reports the `mtime`, so there a copy at the
  * original's path can pass for it.
  */
-function arrivalOf(directory: string, node: string): string | undefined {
-  const status = attempt(() => statSync(join(directory, node, 'IDENTITY'), { bigint: true }));
+function arrivalOf(directory: Directory, node: string): string | undefined {
+  const status = attempt(() => statSync(pathIn(directory, `${node}/IDENTITY`), { bigint: true }));
   const isCreationKnown = systemKind() === 'linux' && status?.birthtimeNs !== 0n;
   const time = isCreationKnown ? status?.birthtimeNs : status?.ctimeNs;
   return time ? String(time) : undefined;

@@ -1,6 +1,6 @@
 /** The file in `run/` that ties a companion to its cluster directory, and through which commands find it. */
 
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 import type * as z from 'zod/mini';
 
@@ -51,6 +51,8 @@ function isGone({ layout, fileSystem, clusterId }: Cluster): boolean {
   const path = layout.clusterFile;
   const differs = () =>
     fileSystem.status(path) === undefined ||
+    // No command could find the process once its record has gone with the directory.
+    fileSystem.status(dirname(layout.runDirectory)) === undefined ||
     readClusterConfig({ fileSystem, path }).clusterId !== clusterId;
   // A file that cannot be read right now says nothing about the cluster.
   return attempt(differs) === true;

@@ -17,7 +17,6 @@ import {
   statSync,
   type Stats,
 } from 'node:fs';
-import { join } from 'node:path';
 
 import { DISK_FOLDER } from '../../../base/disk-folder.js';
 import { attempt } from '../../../base/errors.js';
@@ -49,15 +48,15 @@ const SEGMENT = /^[0-9a-f]{16}-[0-9a-f]{16}\.seg$/;
 
 /** Reads each file of a directory at most once. Whatever cannot be read proves nothing. */
 export class Evidence {
-  readonly #directory: string;
+  readonly #layout: Place['layout'];
   readonly #heads = new Map<string, string | undefined>();
 
   constructor({ layout }: Place) {
-    this.#directory = layout.directory;
+    this.#layout = layout;
   }
 
   pathOf(name: string): string {
-    return join(this.#directory, name);
+    return this.#layout.pathOf(name);
   }
 
   /** Follows links. Undefined unless the name is that of a regular file. */

@@ -14,6 +14,7 @@ import { readCredentials } from '../../../io/certificates/credentials.js';
 import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { readDirectoryLinks, type DirectoryLinks } from '../../../io/config/directory-links.js';
 import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
@@ -78,6 +79,8 @@ export function identityOf({ credentialsPath }: RemoteCluster): Identity {
 }
 
 export interface FindClusterOptions {
+  /** What the links of `directory` led to when a long-running process was started there. */
+  readonly links?: DirectoryLinks | undefined;
   /** This and `environment` default to those of the current process. */
   readonly workingDirectory?: string;
   /** The value of `--dir` or `OMNIKV_DIR`. If it is set, parent directories are not searched. */
@@ -133,8 +136,10 @@ export function locateCluster(options: FindClusterOptions): ClusterLocation {
   const environment: ClusterEnvironment = options.environment ?? socketSurroundings();
   requireSystem(environment.platform);
   const fileSystem = nodeFileSystem;
-  const directory = findDirectory(options, fileSystem);
-  const layout = new ClusterLayout({ directory, fileSystem });
+  const { links } = options;
+  // A directory whose links are known may be gone.
+  const directory = (links && options.directory) ?? findDirectory(options, fileSystem);
+  const layout = new ClusterLayout({ directory, fileSystem, links });
   const { clusterId, seeds } = reading(layout.clusterFile, () =>
     readClusterConfig({ fileSystem, path: layout.clusterFile }),
   );
@@ -154,6 +159,17 @@ export function locateCluster(options: FindClusterOptions): ClusterLocation {
     });
   }
   return withCurrentPids({ layout, clusterId, pids, environment, fileSystem });
+}
+
+/** Returns the cluster for a process that must outlive the directory, if that only links to the files (S12). */
+export function withResolvedLinks(location: Cluster): Cluster;
+export function withResolvedLinks(location: ClusterLocation): ClusterLocation;
+export function withResolvedLinks(location: ClusterLocation): ClusterLocation {
+  const directory = location.layout?.directory;
+  if (directory === undefined) return location;
+  const environment = isRemote(location) ? undefined : location.environment;
+  const links = readDirectoryLinks(directory);
+  return links.size === 0 ? location : locateCluster({ directory, environment, links });
 }
 
 function clusterAt(url: string, from: string | undefined): RemoteCluster {

@@ -6,16 +6,16 @@
  * accepts it. Every command that removes, moves or replaces such a path, or changes its mode, asks here.
  */
 
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 
 import { nameTaken } from '../../../base/name-taken.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { FOLDERS, type ClusterLayout } from '../../../io/config/cluster-layout.js';
 import { crashFileOf } from '../../../io/platform/node/file-logger.js';
 import { listIfThere } from './cluster-files.js';
 import { Evidence, PROOFS, type Owner, type Proof } from './file-proofs.js';
 import type { Place } from './find-cluster.js';
 
-export const FOLDERS = ['config', 'data', 'logs', 'run', 'tls'] as const;
+export { FOLDERS };
 
 /**
  * - `cluster`: identifies the cluster or holds its data. `--force` moves it aside.
@@ -138,7 +138,7 @@ export function listReplaced(place: Place): readonly Entry[] {
 /** Returns undefined if nothing is at the path, which must be inside the cluster directory. */
 export function ownerOf(place: Place, path: string): Owner | undefined {
   const evidence = new Evidence(place);
-  const name = relative(place.layout.directory, path);
+  const name = place.layout.nameOf(path);
   if (evidence.status(name) === undefined) return undefined;
   const { owner } = entryOf(evidence, name);
   // A concurrent command may have removed its file before the proof could read it.

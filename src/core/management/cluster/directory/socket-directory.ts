@@ -11,6 +11,7 @@ import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
 
 import { socketName } from '../../../io/config/cluster-layout.js';
+import { readDirectoryLinks } from '../../../io/config/directory-links.js';
 import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_PID } from '../../../base/limits.js';
@@ -67,10 +68,12 @@ export function removeSocketDirectory({
 
 /** Returns why `run/` cannot hold the sockets, or undefined if it can. */
 async function problemOfRunDirectory({ layout }: PlacedCluster): Promise<string | undefined> {
-  const { runDirectory } = layout;
-  if (!isShortEnough(runDirectory)) {
-    return `sockets in ${runDirectory} would have names of more than ${maxSocketPathBytes()} bytes`;
-  }
+  const { directory, runDirectory } = layout;
+  // Commands reach a linked `run/` through the link, and running processes by its target.
+  const paths = [join(directory, 'run'), readDirectoryLinks(directory).get('run') ?? runDirectory];
+  const long = paths.find((path) => !isShortEnough(path));
+  if (long !== undefined)
+    return `sockets in ${long} would have names of more than ${maxSocketPathBytes()} bytes`;
   const refusal = await socketRefusal(runDirectory);
   return (
     refusal && `${runDirectory} is on a file system that does not support sockets (${refusal})`

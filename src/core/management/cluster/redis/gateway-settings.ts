@@ -7,7 +7,11 @@ import { resolve } from 'node:path';
 import { omnikv } from '../../../base/advice/index.js';
 import { textOfFile } from '../../../base/text/decode.js';
 import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.js';
-import { readRedisConfig, type RedisConfig } from '../../../io/config/redis-config.js';
+import {
+  readRedisConfig,
+  withSurvivingFiles,
+  type RedisConfig,
+} from '../../../io/config/redis-config.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';
 import { reading } from '../directory/cluster-files.js';
@@ -79,9 +83,10 @@ function reachesOtherHosts(network: GatewayNetwork | undefined): boolean {
  */
 export async function rereadGatewaySettings(
   cluster: Cluster,
-  flags: RedisConfig,
+  given: RedisConfig,
   previous: GatewaySettings,
 ): Promise<GatewaySettings> {
+  const flags = withSurvivingFiles(cluster.layout, given);
   const config = { ...readRedisConfig(cluster), ...flags };
   const file = passwordFileOf(config, flags);
   let { password } = previous;

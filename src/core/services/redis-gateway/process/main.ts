@@ -12,8 +12,8 @@ import { credentialNameOf } from './credential-name.js';
 import { GatewayServer } from './gateway-server.js';
 
 runCompanion<GatewaySettings>(async (context) => {
-  const { directory, settings, isSupervised, onReady } = context;
-  const first = locateCluster({ directory });
+  const { directory, links, settings, isSupervised, onReady } = context;
+  const first = locateCluster({ directory, links });
   const layout = gatewayDirectoryOf(first)!.layout.withGateway(settings.supervisedAs ?? 'redis');
   const logger = context.openLog(layout.redisLogFile, 'redis');
   let server: GatewayServer | undefined;

@@ -4,9 +4,10 @@ import { dirname, join } from 'node:path';
 
 import { ensureDirectory, writing } from '../../../management/cluster/directory/cluster-files.js';
 import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.js';
-import type {
-  Cluster,
-  ClusterLocation,
+import {
+  type Cluster,
+  type ClusterLocation,
+  withResolvedLinks,
 } from '../../../management/cluster/directory/find-cluster.js';
 import {
   gatewayDirectoryOf,
@@ -50,9 +51,10 @@ export interface RunGatewayOptions extends Pick<
  * after the shutdown grace period.
  */
 export async function runGateway(
-  location: ClusterLocation,
+  given: ClusterLocation,
   options: RunGatewayOptions,
 ): Promise<void> {
+  const location = withResolvedLinks(given);
   const directory = gatewayDirectoryOf(location);
   const cluster = options.socket === undefined ? directory : undefined;
   const readsFile = cluster !== undefined && options.ignoresFile !== true;

@@ -15,7 +15,7 @@ import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.
 export interface SecretFilesOptions {
   /** Names the log's events, such as `password-reloaded`. */
   readonly what: 'certificate' | 'password';
-  readonly paths: readonly string[];
+  readonly paths: () => readonly string[];
   /**
    * Reads the files, and returns whether they differ from what was in use. Throws if they cannot be
    * used, and must then leave everything as it was.
@@ -49,7 +49,7 @@ export class SecretFiles {
 
   /** Reads in a pool thread, so that a stalled volume delays no command while nothing changes. */
   async poll(): Promise<void> {
-    const digest = (await Promise.all(this.#options.paths.map(digestOf))).join();
+    const digest = (await Promise.all(this.#options.paths().map(digestOf))).join();
     if (this.#isClosed || digest === this.#loaded) return;
     this.#loaded = this.#load({ logsAlways: false }) ? digest : undefined;
   }
