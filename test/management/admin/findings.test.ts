@@ -127,10 +127,20 @@ describe('healthy nodes', () => {
     report: undefined,
   };
   const { report } = withGateway({}).nodes[0]!.status!.redis!;
+  const killed = { ...stopped, isStopped: false };
+  const serving = { ...killed, id: 'b', report };
 
   it.each([
     ['a gateway of the nodes', EXAMPLES.gatewayNotReady],
     ['the last gateway', allSay({ ...expecting, reportedGateways: [stopped] })],
+    [
+      'the last gateway, whose host was killed',
+      allSay({ ...expecting, reportedGateways: [killed] }),
+    ],
+    [
+      'a gateway of the nodes, while another one serves',
+      allSay({ ...expecting, redis: { id: 'g' }, reportedGateways: [serving] }),
+    ],
     ['the gateway of this directory', { ...three(), isOwnGatewayDown: true }],
     ['the archiver', EXAMPLES.archiverDown],
   ])('are degraded without %s', (_, status) => {
@@ -138,10 +148,8 @@ describe('healthy nodes', () => {
   });
 
   it.each([
-    [
-      'another gateway serves',
-      { reportedGateways: [stopped, { ...stopped, id: 'b', isStopped: false, report }] },
-    ],
+    ['another gateway serves', { reportedGateways: [stopped, serving] }],
+    ['one serves after the host of another was killed', { reportedGateways: [killed, serving] }],
     ['the nodes have just started', { uptimeMs: 1_000 }],
     ['the credential is shown no gateways', { reportedGateways: undefined }],
   ])('miss no gateway if %s', (_, fields) => {

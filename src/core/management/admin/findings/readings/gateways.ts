@@ -41,7 +41,12 @@ export const notReady: Reading = ({ overview: { gateways = [] } }) => {
   const nodes = all.flatMap(({ pids }) => pids);
   const isSilent = all.some(({ state, pids }) => state === 'down' && pids.length === 0);
   const actions = [...(canStart ? [omnikv`start redis`] : []), ...(isSilent ? [FORGET] : [])];
-  return [{ nodes, sentence, actions, isServiceDown: all.some(({ state }) => state === 'down') }];
+  // Application hosts come and go, as under autoscaling, and each takes its clients with it.
+  const isAnyReady = gateways.length > all.length;
+  const isServiceDown = all.some(({ state, pids }) => {
+    return state === 'down' && (pids.length > 0 || !isAnyReady);
+  });
+  return [{ nodes, sentence, actions, isServiceDown }];
 };
 
 /** A gateway that has stopped cleanly is in no node's list. */
