@@ -8,6 +8,7 @@ import type { Mutant, NotApplicable } from './mutant.js';
 import { ACCESS_MUTANTS } from './mutants/access.js';
 import { ARCHIVE_MUTANTS } from './mutants/archive.js';
 import { AUDIT_MUTANTS } from './mutants/audit.js';
+import { AWAITED_APPEND_MUTANTS } from './mutants/awaited-appends.js';
 import { BUCKET_MUTANTS } from './mutants/buckets.js';
 import { ARRIVAL_ORDER_MUTANTS } from './mutants/arrival-order.js';
 import { ASSERTION_MUTANTS } from './mutants/assertions.js';
@@ -81,6 +82,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CHOSEN_PASSWORD_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...AUDIT_MUTANTS,
+  ...AWAITED_APPEND_MUTANTS,
   ...BUCKET_MUTANTS,
   ...KEPT_BACKUP_MUTANTS,
   ...ASSERTION_MUTANTS,

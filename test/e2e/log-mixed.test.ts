@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
 import * as current from '../../src/core/index.js';
-import type { Library } from '../entry-points/library/emptying-run.js';
+import type { Library } from '../entry-points/library/fault-run.js';
 import { Network, THREE } from '../entry-points/library/network.js';
 import { collectWarnings, type Sent } from '../entry-points/library/programs.js';
 import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';

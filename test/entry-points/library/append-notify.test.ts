@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
 import { MAX_LEADERLESS_TIMEOUTS } from '../../../src/core/base/limits.js';
+import * as library from '../../../src/core/index.js';
 import { MemoryStorage, OmnikvError, UnknownOutcomeError } from '../../../src/core/index.js';
 import { asJson, Network, THREE } from './network.js';
 import { collectWarnings, Programs, TIMEOUT, type Sent } from './programs.js';
+import { forgetsAReplacedEntry, ignoresALateEntry } from './returning-leader.js';
 
 collectWarnings();
 
@@ -151,17 +153,11 @@ describe('when the leader changes', () => {
   });
 
   it('a late message cannot add an entry that was proposed again', async () => {
-    const network = Network.of(THREE).write(1, 'first');
-    const { leader, follower, third } = roles(network);
-    const late: Sent[] = [];
-    network.carry = (message) => (isForward(message) ? (late.push(message), []) : [message]);
-    const outcomes = watch(network.at(follower).appendNotify('a'));
-    network.run(2).carry = deliverAll;
-    network.at(third).tryBecomeLeader();
-    network.run().at(leader).tryBecomeLeader();
-    network.run();
-    for (const message of late) network.at(message.to).handleIncoming(message);
-    expect([network.run().logOf(1), await outcomes()]).toEqual([['first', 'a'], [1]]);
+    await expect(ignoresALateEntry(library)).resolves.toBeUndefined();
+  });
+
+  it("a leader that returns with another leader's log does not confirm its earlier index", async () => {
+    await expect(forgetsAReplacedEntry(library)).resolves.toBeUndefined();
   });
 
   it('the outcome is unknown if the receipt is lost together with the leader', async () => {

@@ -2,9 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import type { Header } from '../../../src/core/entry-points/library/message-header.js';
 import * as library from '../../../src/core/index.js';
-import { sweep } from '../../support/sweep.js';
 import { CrashingStorage } from './crashing-storage.js';
-import { sweepRuns } from './emptying-run.js';
 import { Network, THREE, UNGUARDED, withHeader } from './network.js';
 import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
 
@@ -231,22 +229,5 @@ describe("a server on another cluster's storage (Z20)", () => {
     expect(network.run().write(1, 'b').logOf(3)).toEqual(['a', 'b']);
     const logIds = new Set([...network.storages.values()].map(({ logId }) => logId));
     expect([...logIds]).toEqual([expect.stringMatching(/^[0-9a-f]{32}$/)]);
-  });
-});
-
-describe('random runs with an emptied server, a JSON network and changes of members', () => {
-  const firstSeeds = Array.from({ length: sweep({ part: 1, whole: 250 }) }, (_, at) => 1 + 40 * at);
-
-  it.each(firstSeeds)(
-    'have no fork, no stall and no refusal of a healthy server, from seed %i',
-    (seed) => {
-      const { failures, counts } = sweepRuns(library, [seed, seed + 39]);
-      expect(failures).toEqual([]);
-      if (seed === 1) expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
-    },
-  );
-
-  it('fork in the bare protocol, which is the control', () => {
-    expect(sweepRuns(UNGUARDED, [1, 400]).failures.join()).toContain('forks');
   });
 });

@@ -2,7 +2,7 @@
 
 import * as current from '../../../src/core/index.js';
 import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
-import type { Library } from './emptying-run.js';
+import type { Library } from './fault-run.js';
 import { TIMEOUT, type Sent } from './programs.js';
 
 export const THREE = [1, 2, 3];
