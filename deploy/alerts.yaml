@@ -4,12 +4,10 @@ groups:
   - name: omnikv
     rules:
       - alert: OmnikvNoLeader
-        # A waiting node of version 0.2.0 answers without any series.
         # The leader's host may not be scraped. The nodes that follow it then still report a quorum.
         expr: >-
-          (sum by (job) (omnikv_is_leader) == 0 unless on (job)
-          (max by (job) (omnikv_has_quorum) == 1 unless on (job) omnikv_is_taking_over == 1))
-          or (max by (job) (up{job=~".*omnikv.*"}) == 1 unless on (job) omnikv_is_leader)
+          sum by (job) (omnikv_is_leader) == 0 unless on (job)
+          (max by (job) (omnikv_has_quorum) == 1 unless on (job) omnikv_is_taking_over == 1)
         for: 10s
         labels:
           severity: critical
@@ -18,9 +16,11 @@ groups:
 
       - alert: OmnikvClusterDown
         # With service discovery, the targets of pods that are gone disappear, and so does their up.
+        # A job that has had gateways but no node is not a cluster. OmnikvRedisUnavailable covers its gateways.
         expr: >-
-          (max by (job) (up{job=~".*omnikv.*"}) == 0 unless on (job) omnikv_is_leader)
-          or (max by (job) (max_over_time(up{job=~".*omnikv.*"}[1d])) unless on (job) up)
+          ((max by (job) (up{job=~".*omnikv.*"}) == 0 unless on (job) omnikv_is_leader)
+          or (max by (job) (max_over_time(up{job=~".*omnikv.*"}[1d])) unless on (job) up))
+          unless on (job) (max_over_time(omnikv_redis_is_ready[2d]) unless on (job) max_over_time(omnikv_is_leader[2d]))
         for: 30s
         labels:
           severity: critical
@@ -272,9 +272,9 @@ groups:
           summary: The archive of {{ $labels.job }} has a new gap. Run omnikv entries ARCHIVE.
 
       - alert: OmnikvRedisUnavailable
-        # A gateway that was stopped, or whose host is gone, has no series.
+        # A gateway that was stopped, or whose host is gone, has no series. Only a job of nodes reports all gateways.
         expr: >-
-          max by (job) (omnikv_redis_is_ready) == 0
+          (max by (job) (omnikv_redis_is_ready) == 0 and on (job) omnikv_is_leader)
           or (max by (job) (omnikv_redis_expected) == 1 unless on (job) omnikv_redis_is_ready)
         for: 30s
         labels:
@@ -290,6 +290,30 @@ groups:
         annotations:
           summary: No worker has taken the due jobs of {{ or $labels.queue "a queue" }} ({{ $labels.library }}, database {{ $labels.db }}) in {{ $labels.job }} for five minutes. Run omnikv queues. Start a worker, or pause or empty the queue.
 
+      - alert: OmnikvQueueNotMoving
+        # A long job looks like a handler that hangs, and a pause in Celery or Laravel like a stopped worker.
+        expr: max by (job, library, db, queue) (max_over_time(omnikv_queue_idle_seconds{had_worker="true"}[2m])) > 600
+        labels:
+          severity: warning
+        annotations:
+          summary: No due job of {{ or $labels.queue "a queue" }} ({{ $labels.library }}, database {{ $labels.db }}) in {{ $labels.job }} has been taken for {{ $value | humanizeDuration }}. Run omnikv queues. Unless the queue is paused or a job takes that long, restart its workers.
+
+      - alert: OmnikvQueueWithoutWorker
+        # A dead-letter queue looks the same.
+        expr: max by (job, library, db, queue) (max_over_time(omnikv_queue_idle_seconds{had_worker="false"}[2m])) > 600
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs wait in {{ or $labels.queue "a queue" }} ({{ $labels.library }}, database {{ $labels.db }}) of {{ $labels.job }}, which has never had a worker. Run omnikv queues, and compare its name with the workers'. Silence this for a dead-letter queue.
+
+      - alert: OmnikvQueueFailing
+        # In a quiet queue, one bad job that is retried looks the same.
+        expr: max by (job, library, db, queue) (max_over_time(omnikv_queue_failing_seconds[2m])) > 600
+        labels:
+          severity: warning
+        annotations:
+          summary: Every job of {{ or $labels.queue "a queue" }} ({{ $labels.library }}, database {{ $labels.db }}) in {{ $labels.job }} has failed for {{ $value | humanizeDuration }}. Run omnikv queues to see the commonest error.
+
       - alert: OmnikvFlushed
         expr: time() - max by (job, db) (omnikv_flush_timestamp_seconds) < 3600
         labels:
@@ -303,7 +327,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A host that has left {{ $labels.job }} had the key of its certificate authority, and can still act as a node. On a node's host, run omnikv authority replace --save DIR.
+          summary: A host that has left {{ $labels.job }} had the key of its certificate authority, and can still act as a node. On a node's host, run omnikv authority replace --save DIR. If that host also had the backup key or the bucket's credentials, replace those too, unless its disk is wiped.
 
       - alert: OmnikvRedisGatewayNotReady
         expr: omnikv_redis_is_ready == 0

@@ -69,6 +69,7 @@ beforeAll(async () => {
   await redis.set('a', 1);
   await redis.flushdb();
   await redis.lpush('queue:secret-queue', JSON.stringify(job));
+  await redis.zadd('retry', 1e10, JSON.stringify(job));
   redis.disconnect();
   await cluster.ok('wait', '--for', 'synced');
   await cluster.ok('backup', 'once.omnikv');
@@ -109,7 +110,7 @@ describe('the metrics', () => {
     expect(wanted.size).toBeGreaterThan(15);
     expect(texts.join('')).not.toContain('secret');
     const total = (series: string) => texts.reduce((sum, text) => sum + valueOf(text, series), 0);
-    expect(total('omnikv_keys')).toBe(6);
+    expect(total('omnikv_keys')).toBe(9);
     expect(total('omnikv_requests_total{kind="write"}')).toBeGreaterThanOrEqual(2);
     expect(total('omnikv_request_duration_seconds_count{kind="read"}')).toBeGreaterThanOrEqual(1);
     expect(total('omnikv_log_sync_duration_seconds_count')).toBeGreaterThanOrEqual(6);

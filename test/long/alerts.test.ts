@@ -36,8 +36,12 @@ import { OMNIKV, RunProcess } from '../support/run-process.js';
 import { TempCluster } from '../support/temp-cluster.js';
 import { until } from '../support/until.js';
 
-/** queue-alerts.test.ts has the faults of these, one of which takes five minutes. */
-const tested = new Set(['OmnikvQueueStuck', 'OmnikvFlushed', 'OmnikvFormerHostHasKey']);
+/** queue-alerts.test.ts has the faults of these, some of which take ten minutes. */
+const tested = new Set([
+  ...ALERT_NAMES.filter((name) => name.startsWith('OmnikvQueue')),
+  'OmnikvFlushed',
+  'OmnikvFormerHostHasKey',
+]);
 let cluster: TempCluster;
 let rules: AlertRules;
 

@@ -13,10 +13,12 @@ import { SiteDrill } from '../support/site-drill.js';
 import { until, wallClockMs } from '../support/until.js';
 
 const PATIENCE_MS = 900_000;
-const POLL_MS = 2_000;
+const POLL_MS = 5_000;
+const LEADERSHIP_MS = 120_000;
 /** A busy test machine causes these, whatever the drill does. */
 const OF_THE_MACHINE = 'OmnikvCpuStarved|OmnikvSlowDisk';
 const FIRING = `ALERTS{alertstate="firing",alertname!~"${OF_THE_MACHINE}"}`;
+const QUEUE_ALERTS = 'ALERTS{alertstate="firing",alertname=~"OmnikvQueue.*"}';
 
 class Prometheus {
   constructor(
@@ -52,9 +54,14 @@ class Prometheus {
       .sort();
   }
 
-  async until(query: string, wanted: readonly string[]): Promise<void> {
+  async until(
+    query: string,
+    wanted: readonly string[],
+    meanwhile?: () => Promise<void>,
+  ): Promise<void> {
     let got: string[] | undefined;
     const isThere = async () => {
+      await meanwhile?.();
       got = await this.query(query);
       return String(got) === String(wanted) || (await sleep(POLL_MS, false));
     };
@@ -97,53 +104,84 @@ async function joinAsNode(member: Host, host: Host): Promise<void> {
   await host.ok('join', String(invitation), '--listen', `${host.name}:16664`);
 }
 
-/** Returns the workers of one BullMQ queue and of the Celery queue. A further worker serves a busy queue. */
-async function startJobs(app: Host): Promise<HostProcess[]> {
-  const environment = { REDIS_URL: urlBeside(app.disk), C_FORCE_ROOT: '1' };
+/** Returns a host with a gateway, and a Prometheus that scrapes the nodes. */
+async function startSite(drill: SiteDrill): Promise<{ app: Host; prometheus: Prometheus }> {
+  const [app, monitor] = [await drill.hosts.add('app'), await drill.hosts.add('monitor')];
+  await startNodes(drill);
+  const prometheus = new Prometheus(monitor, drill.nodes);
+  const { invitation } = await drill.db(1).json('invite', 'writer', 'app');
+  await app.ok('join', String(invitation), '--redis', '6379');
+  await prometheus.until('sum(omnikv_is_leader) + min(omnikv_redis_expected)', ['2']);
+  return { app, prometheus };
+}
+
+/** Each kind of queue has a database of its own, by which the alerts tell them apart. */
+async function startQueues(app: Host): Promise<void> {
   const bullmq = [process.execPath, packagePath('test/redis-clients/on-call.js')];
   const celery = [PYTHON, '-B', packagePath('test/redis-clients/python/on_call.py')];
-  const start = (...command: string[]) => {
+  const start = (db: number, ...command: string[]): HostProcess => {
+    const environment = { REDIS_URL: `${urlBeside(app.disk)}/${db}`, C_FORCE_ROOT: '1' };
     const program = app.spawn(command, { environment });
     program.child.stderr!.resume();
     return program;
   };
-  const workers = [
-    start(...bullmq, 'work', 'mail'),
-    start(...celery, 'work'),
-    start(...bullmq, 'work', 'busy'),
-  ];
-  for (const program of [bullmq, celery]) start(...program, 'produce');
-  await Promise.all(workers.map(({ child }) => once(child.stdout!, 'data')));
-  return workers.slice(0, 2);
+  const startCelery = async (db: number, ...flags: string[]): Promise<HostProcess> => {
+    const worker = start(db, ...celery, 'work', ...flags);
+    start(db, ...celery, 'produce');
+    await once(worker.child.stdout!, 'data');
+    return worker;
+  };
+  start(0, ...bullmq, 'paused', 'limited', 'delayed', 'busy', 'flaky');
+  for (const [at, kind] of ['hung', 'failing', 'mistyped', 'stopped'].entries())
+    start(1 + at, ...bullmq, kind);
+  const [killed] = await Promise.all([startCelery(5), startCelery(6), startCelery(7, '1/h')]);
+  expect(await once(start(6, ...celery, 'pause').child, 'exit')).toEqual([0, null]);
+  killed.kill('SIGKILL');
 }
 
 it.skipIf(lacksHosts() || lacksLibraries())(
-  'stopped workers, a stopped gateway, a former host and a flush each raise their alert, and a busy queue none',
+  'every stuck queue alerts although the leader keeps changing, and no paused, limited or delayed one pages',
   async () => {
     const drill = await SiteDrill.createEmpty(3);
     const db1 = drill.db(1);
-    const [app, db4, monitor] = [
-      await drill.hosts.add('app'),
-      await drill.hosts.add('db4'),
-      await drill.hosts.add('monitor'),
+    const { app, prometheus } = await startSite(drill);
+    await startQueues(app);
+    const history = `group by (alertname, db, severity) (max_over_time(${QUEUE_ALERTS}[1d]))`;
+    expect(await prometheus.query(history)).toEqual([]);
+
+    const wanted = [
+      'OmnikvQueueFailing 2 warning 1',
+      'OmnikvQueueNotMoving 1 warning 1',
+      'OmnikvQueueNotMoving 6 warning 1',
+      'OmnikvQueueNotMoving 7 warning 1',
+      'OmnikvQueueStuck 4 critical 1',
+      'OmnikvQueueStuck 5 critical 1',
+      'OmnikvQueueWithoutWorker 3 warning 1',
     ];
-    await startNodes(drill);
-    const prometheus = new Prometheus(monitor, drill.nodes);
-    await app.ok(
-      'join',
-      String((await db1.json('invite', 'writer', 'app')).invitation),
-      '--redis',
-      '6379',
-    );
-    await prometheus.until('sum(omnikv_is_leader) + min(omnikv_redis_expected)', ['2']);
-    const workers = await startJobs(app);
-    await prometheus.until('sum(omnikv_queues{library="bullmq"})', ['4']);
+    // No leader lasts long enough to reach an alert's time by itself.
+    let electedAtMs = wallClockMs();
+    let electionCount = 0;
+    await prometheus.until(history, wanted, async () => {
+      if (wallClockMs() - electedAtMs < LEADERSHIP_MS) return;
+      await db1.ok('leader', 'move');
+      electionCount += 1;
+      electedAtMs = wallClockMs();
+    });
+    expect(electionCount).toBeGreaterThanOrEqual(3);
+    expect(await db1.ok('queues')).toMatch(/^bull:stopped /m);
+    expect(await db1.ok('metrics', 'leader')).not.toMatch(/mistyped|flaky/);
+  },
+  2 * PATIENCE_MS,
+);
+
+it.skipIf(lacksHosts())(
+  'a stopped gateway, a former host and a flush each raise their alert',
+  async () => {
+    const drill = await SiteDrill.createEmpty(3);
+    const [db1, db4] = [drill.db(1), await drill.hosts.add('db4')];
+    const { app, prometheus } = await startSite(drill);
     expect(await prometheus.history()).toEqual([]);
 
-    for (const worker of workers) worker.kill('SIGTERM');
-    await Promise.all(workers.map(({ child }) => once(child, 'exit')));
-
-    // The other faults fit into the five minutes that a stuck queue needs.
     await app.ok('stop', 'redis');
     await prometheus.untilAlert('RedisUnavailable');
     expect((await db1.run(['status'])).status).toBe(3);
@@ -158,24 +196,12 @@ it.skipIf(lacksHosts() || lacksLibraries())(
     await db1.ok('authority', 'replace', '--save', 'saved-tls', '--yes');
     await prometheus.untilAlert('FormerHostHasKey', false);
 
-    // The busy, the paused and the unused queue have had due jobs for longer than these two.
-    await prometheus.until(`count by (library) (${FIRING})`, ['bullmq 1', 'celery 1']);
-    expect(
-      await prometheus.query('max by (library) (max_over_time(omnikv_queues_stuck[1d]))'),
-    ).toEqual(['bullmq 1', 'celery 1']);
-    expect(await db1.ok('queues')).toMatch(/^bull:mail .*^celery |^celery .*^bull:mail /ms);
-    expect(await db1.ok('metrics', 'leader')).not.toMatch(/mail|busy/);
-
+    await db1.ok('put', 'key', '1');
     await app.exec(['redis-cli', '--no-auth-warning', '-u', urlBeside(app.disk), 'flushall']);
     await prometheus.untilAlert('Flushed');
     await db1.ok('undo', '--forget', '--yes');
     await prometheus.untilAlert('Flushed', false);
-    expect(await prometheus.history()).toEqual([
-      'Flushed',
-      'FormerHostHasKey',
-      'QueueStuck',
-      'RedisUnavailable',
-    ]);
+    expect(await prometheus.history()).toEqual(['Flushed', 'FormerHostHasKey', 'RedisUnavailable']);
   },
   2 * PATIENCE_MS,
 );

@@ -54,6 +54,9 @@ describe('the table of conditions', () => {
     'OmnikvBackupOld',
     'OmnikvFlushed',
     'OmnikvFrequentLeaderChanges',
+    'OmnikvQueueFailing',
+    'OmnikvQueueNotMoving',
+    'OmnikvQueueWithoutWorker',
     'OmnikvRedisGatewayRestarts',
     'OmnikvRedisLoginsFail',
   ];

@@ -1,4 +1,4 @@
-"""A program of test/long/queue-alerts.test.ts: `python on_call.py produce`, or `python on_call.py work`."""
+"""A program of test/long/queue-alerts.test.ts: `python on_call.py produce`, `work`, `work RATE_LIMIT` or `pause`."""
 
 import os
 import sys
@@ -7,19 +7,21 @@ import time
 from celery import Celery
 
 app = Celery("on_call", broker=os.environ["REDIS_URL"])
+role, rate_limit = (*sys.argv[1:], None)[:2]
 
 
-@app.task(name="report")
+# The worker falls behind, so it always holds fetched messages.
+@app.task(name="report", rate_limit=rate_limit)
 def report():
     print("ran", file=sys.__stdout__, flush=True)
+    time.sleep(5)
 
 
-if sys.argv[1] == "work":
-    app.worker_main(["--quiet", "worker", "--pool=solo", "--without-gossip", "--without-mingle"])
+if role == "work":
+    app.worker_main(["--quiet", "worker", "--concurrency=1"])
+elif role == "pause":
+    assert app.control.cancel_consumer("celery", reply=True, limit=1, timeout=60)
 else:
     while True:
-        try:
-            report.delay()
-        except Exception:  # The drill stops the gateway.
-            pass
-        time.sleep(1)
+        report.delay()
+        time.sleep(2)

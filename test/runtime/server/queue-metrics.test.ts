@@ -36,6 +36,15 @@ class Leader {
     return this.sum(/^omnikv_queues_stuck\{/);
   }
 
+  /** How long the queues that have had a worker, or the others, have not moved. */
+  idleSeconds(hadWorker = true): number {
+    return this.sum(new RegExp(`^omnikv_queue_idle_seconds.*had_worker="${hadWorker}"`));
+  }
+
+  get failingSeconds(): number {
+    return this.sum(/^omnikv_queue_failing_seconds/);
+  }
+
   nextId(): string {
     return String(++this.#jobCount);
   }
@@ -75,6 +84,16 @@ class Leader {
       this.pass(SCRAPE_MS);
       await this.scrape();
       most = Math.max(most, this.stuckCount);
+    }
+    return most;
+  }
+
+  /** Like `scrapeFor`, with a new leader in each minute. */
+  async scrapeUnderElections(minutes: number, between?: () => unknown): Promise<number> {
+    let most = 0;
+    for (let minute = 0; minute < minutes; minute++) {
+      this.replace();
+      most = Math.max(most, await this.scrapeFor(1, between));
     }
     return most;
   }
@@ -221,9 +240,15 @@ async function afterWork({ add, take }: Library, leader = new Leader()): Promise
 
 describe.each(Object.entries<Library>(LIBRARIES))('a queue of %s', (label, library) => {
   const { add, take, hold } = library;
+  const afterLastWorker = async () => {
+    const leader = await afterWork(library);
+    // Without the job of a dead worker, a queue of Laravel may be paused.
+    if (label === 'laravel') leader.run('ZADD', 'queues:mail:reserved', 1, 'lost');
+    return leader;
+  };
 
   it('is stuck five minutes after its worker has stopped, beside a busy one, until a job is taken', async () => {
-    const leader = await afterWork(library);
+    const leader = await afterLastWorker();
     const work = () => {
       for (const name of ['mail', 'busy', 'busy']) add(leader, name);
       take(leader, 'busy');
@@ -239,30 +264,40 @@ describe.each(Object.entries<Library>(LIBRARIES))('a queue of %s', (label, libra
   });
 
   it('is stuck even if its list was empty at every scrape, and the leader has changed since', async () => {
-    const leader = await afterWork(library);
+    const leader = await afterLastWorker();
     leader.replace();
     add(leader, 'mail');
     expect(await leader.scrapeFor(6)).toBe(1);
   });
 
-  it('is not stuck if it has never had a worker', async () => {
+  it('is stuck after five minutes, although the leader changes every minute', async () => {
+    const leader = await afterLastWorker();
+    add(leader, 'mail');
+    expect(await leader.scrapeUnderElections(5)).toBe(0);
+    expect(await leader.scrapeUnderElections(1)).toBe(1);
+  });
+
+  it('is idle but not stuck if it has never had a worker', async () => {
     const leader = await afterWork(library);
-    expect(await leader.scrapeFor(10, () => add(leader, 'new'))).toBe(0);
+    expect(await leader.scrapeUnderElections(10, () => add(leader, 'new'))).toBe(0);
+    expect([leader.idleSeconds(false), leader.idleSeconds()]).toEqual([585, 0]);
     expect(leader.sum(/state="waiting"/)).toBe(40);
   });
 
-  it('is not stuck while a long job runs, but is once its worker has died', async () => {
+  it('is idle while a job hangs, and stuck only five minutes after its worker has died', async () => {
     const leader = await afterWork(library);
     add(leader, 'mail');
-    expect(await leader.scrapeFor(10, () => hold(leader, 'mail'))).toBe(0);
-    expect(leader.sum(/state="active"/)).toBe(1);
-    expect(await leader.scrapeFor(7)).toBe(1);
+    expect(await leader.scrapeUnderElections(10, () => hold(leader, 'mail'))).toBe(0);
+    expect([leader.sum(/state="active"/), leader.idleSeconds()]).toEqual([1, 585]);
+    expect(await leader.scrapeFor(5)).toBe(0);
+    expect(await leader.scrapeFor(2)).toBe(1);
+    expect(leader.idleSeconds()).toBe(0);
     expect(leader.sum(/state="(active|stalled)"/)).toBe(label === 'sidekiq' ? 0 : 1);
   });
 });
 
 describe('a queue with a worker', () => {
-  const { bullmq, celery, sidekiq } = LIBRARIES;
+  const { bullmq, celery, laravel, sidekiq } = LIBRARIES;
 
   it.each([
     ['it is paused', ['HSET', 'mail:meta', 'paused', 1]],
@@ -274,6 +309,63 @@ describe('a queue with a worker', () => {
     expect(await leader.scrapeFor(6)).toBe(1);
     leader.run(...words);
     expect(await leader.scrapeFor(10)).toBe(0);
+    expect(leader.idleSeconds()).toBe(0);
+  });
+
+  it('is neither stuck nor idle while Sidekiq Pro pauses it, but is if another queue is paused', async () => {
+    const leader = await afterWork(sidekiq);
+    sidekiq.add(leader, 'mail');
+    leader.run('SADD', 'paused', 'mail', 'other');
+    expect([await leader.scrapeFor(10), leader.idleSeconds()]).toEqual([0, 0]);
+    leader.run('SREM', 'paused', 'mail');
+    expect(await leader.scrapeFor(6)).toBe(1);
+  });
+
+  it('is only idle if Laravel may have paused it', async () => {
+    const leader = await afterWork(laravel);
+    laravel.add(leader, 'mail');
+    expect([await leader.scrapeFor(10), leader.idleSeconds()]).toEqual([0, 585]);
+  });
+
+  it.each([
+    ['/0.celery.pidbox', 0],
+    ['shop:/0.celery.pidbox', 0],
+    ['celery.pidbox', 0],
+    ['/1.celery.pidbox', 1],
+    ['/0.celeryev/*', 1],
+  ])(
+    'of Celery, with a subscriber of %s, counts as %i stuck until that is killed',
+    async (pattern, count) => {
+      const leader = await afterWork(celery);
+      celery.add(leader, 'mail');
+      leader.run('SADD', '_kombu.binding.celery.pidbox', 'worker');
+      const renew = () => {
+        celery.hold(leader, 'mail');
+        leader.run('omnikv.subscribers', 'gateway', 20_000, 'replace', 'pattern', pattern, 1);
+      };
+      expect(await leader.scrapeFor(10, renew)).toBe(count);
+      expect(await leader.scrapeFor(6, () => celery.hold(leader, 'mail'))).toBe(1);
+    },
+  );
+
+  it('does not continue the time of a leader that has missed its recovery', async () => {
+    const leader = await afterWork(bullmq);
+    bullmq.add(leader, 'mail');
+    await leader.scrapeFor(1);
+    leader.replace();
+    bullmq.take(leader, 'mail');
+    leader.pass(HOUR_MS);
+    bullmq.add(leader, 'mail');
+    expect(await leader.scrapeFor(4)).toBe(0);
+  });
+
+  it('writes its times once, and not with every scrape or leader', async () => {
+    const leader = await afterWork(bullmq);
+    bullmq.add(leader, 'mail');
+    await leader.scrapeFor(1);
+    const { writeCount } = leader;
+    await leader.scrapeUnderElections(10);
+    expect(leader.writeCount).toBe(writeCount);
   });
 
   it('counts a delayed job from its due time, and a producer that replaces another as no progress', async () => {
@@ -340,6 +432,80 @@ describe('a queue with a worker', () => {
     expect(await leader.scrapeFor(5.5)).toBe(1);
   });
 });
+
+/** How each library records the end of a job. */
+const ENDINGS: Record<string, (leader: Leader, hasFailed: boolean) => unknown> = {
+  bull: (leader, hasFailed) =>
+    leader.run(
+      'ZADD',
+      hasFailed ? 'mail:failed' : 'mail:completed',
+      leader.redis.wallMs,
+      leader.nextId(),
+    ),
+  bullmq: (leader, hasFailed) =>
+    leader.run('XADD', 'mail:events', '*', 'event', hasFailed ? 'failed' : 'completed', 'jobId', 1),
+  rq: (leader, hasFailed) =>
+    leader.run(
+      'ZADD',
+      hasFailed ? 'rq:failed:mail' : 'rq:finished:mail',
+      leader.seconds + 500,
+      leader.nextId(),
+    ),
+  sidekiq(leader, hasFailed) {
+    leader.run('INCR', 'stat:processed');
+    if (!hasFailed) return;
+    leader.run('INCR', 'stat:failed');
+    const job = { class: 'Work', args: [], jid: leader.nextId(), queue: 'mail' };
+    leader.run('ZADD', 'retry', leader.seconds + 86_400, JSON.stringify(job));
+  },
+};
+
+describe.each(Object.entries(ENDINGS))('the failures of %s', (label, end) => {
+  const { add } = LIBRARIES[label as keyof typeof LIBRARIES];
+
+  it('are timed across elections until a job succeeds', async () => {
+    const leader = new Leader();
+    add(leader, 'mail');
+    end(leader, false);
+    await leader.scrapeUnderElections(11, () => end(leader, true));
+    expect(leader.failingSeconds).toBe(630);
+    await leader.scrapeFor(1, () => [end(leader, false), end(leader, true)]);
+    expect(leader.failingSeconds).toBe(0);
+  });
+
+  it('are not timed while every other job succeeds', async () => {
+    const leader = new Leader();
+    add(leader, 'mail');
+    for (let scrape = 0; scrape < 10; scrape++) {
+      await leader.scrapeFor(0.25, () => end(leader, scrape % 2 === 0));
+      expect(leader.failingSeconds).toBe(0);
+    }
+  });
+
+  it('are not timed beyond the last one, and are forgotten an hour after it', async () => {
+    const leader = new Leader();
+    add(leader, 'mail');
+    await leader.scrapeFor(1, () => end(leader, true));
+    await leader.scrapeFor(59);
+    expect(leader.failingSeconds).toBe(30);
+    await leader.scrapeFor(2);
+    expect(leader.failingSeconds).toBe(0);
+  });
+});
+
+it.each([
+  ['bull', 'mail:failed', ['mail:last', 'opts', '{"removeOnComplete":true}']],
+  ['rq', 'rq:failed:mail', ['rq:job:last', 'result_ttl', 0]],
+] as const)(
+  'failures are not timed if %s keeps no trace of a success',
+  async (label, failed, job) => {
+    const leader = new Leader();
+    LIBRARIES[label].add(leader, 'mail');
+    leader.run('HSET', ...job);
+    await leader.scrapeFor(2, () => leader.run('ZADD', failed, leader.redis.wallMs, 'last'));
+    expect(leader.text).not.toMatch(/^omnikv_queue_failing/m);
+  },
+);
 
 describe('the watch', () => {
   const { bullmq, sidekiq } = LIBRARIES;

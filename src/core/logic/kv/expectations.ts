@@ -9,7 +9,7 @@ import { storedSetting } from './redis/settings.js';
 export const EXPECTATIONS = {
   /** `yes UNIX_MS` once a gateway has served, and `no UNIX_MS` after `omnikv redis --forget`. */
   gateways: 'expected-gateways',
-  /** The digests of the queues that have had a worker, separated by spaces. A stuck one ends with `!`. */
+  /** The digests of the queues that have had a worker, and `TIMER@UNIX_MS` for each trouble of a queue, separated by spaces. */
   workers: 'expected-workers',
 } as const;
 

@@ -5,7 +5,7 @@
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
-import { endsOf, numberIn, parsePayload } from '../model/elements.js';
+import { endsOf, numberIn, outcomesIn, parsePayload } from '../model/elements.js';
 import type { KeyReader } from '../model/key-reader.js';
 
 /** The low 12 bits of a delayed job's score order the jobs of one millisecond. */
@@ -17,6 +17,7 @@ const MAX_SAMPLED_PRIORITIES = 10;
 /** The jobs of a dead worker soon are the oldest, so a healthy queue costs only this many reads. */
 const PROBED_LOCKS = 10;
 const MAX_EXAMINED_LOCKS = 200;
+const MAX_EXAMINED_EVENTS = 100;
 
 const BULL_STORES: readonly Omit<JobStore, 'key'>[] = [
   { name: 'wait', type: 'list', state: 'waiting' },
@@ -114,11 +115,18 @@ export function bullQueue(name: ByteString): JobQueue {
     },
     async isWorkedOn(_nowMs, keys) {
       const newest = await keys.range(`${name}:active`, 'list', 0, MAX_EXAMINED_LOCKS - 1);
-      // The counter of a rate limit expires when its period ends.
-      const leases = [`${name}:limiter`, ...newest.map(({ value }) => `${name}:${value}:lock`)];
-      for (const key of leases) if ((await keys.string(key)) !== undefined) return true;
+      for (const { value: id } of newest)
+        if ((await keys.string(`${name}:${id}:lock`)) !== undefined) return true;
       return false;
     },
+    // The counter of a rate limit expires when its period ends.
+    isRateLimited: async (keys) => (await keys.string(`${name}:limiter`)) !== undefined,
+    outcomes: (keys) =>
+      outcomesIn({ succeeded: `${name}:completed`, failed: `${name}:failed` }, keys, async (id) => {
+        const [options] = await keys.fields(`${name}:${id}`, ['opts']);
+        const { removeOnComplete } = parsePayload(options);
+        return removeOnComplete !== true && removeOnComplete !== 0;
+      }),
     async lastFailures(count, keys) {
       const last = await keys.range(`${name}:failed`, 'zset', -count, -1);
       return await Promise.all(
@@ -147,6 +155,12 @@ function bullMqQueue(name: ByteString): JobQueue {
     idOf: (element) => (element.startsWith('0:') ? undefined : element),
     hasMarkers: true,
     isPaused: async (keys) => (await keys.fields(`${name}:meta`, ['paused']))[0] !== undefined,
+    // The events outlive the jobs that `removeOnComplete` and `removeOnFail` delete.
+    async outcomes(keys) {
+      const events = await keys.lastEntries(`${name}:events`, MAX_EXAMINED_EVENTS);
+      const lastId = (event: string) => events.find(({ value }) => value === event)?.id;
+      return { success: lastId('completed'), failure: lastId('failed') };
+    },
     oldestIn: (store, keys) =>
       store.type === 'zset' ? firstOfEachPriority(store.key, keys) : endsOf(store, keys),
   };

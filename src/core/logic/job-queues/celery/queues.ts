@@ -14,7 +14,7 @@ import {
   parsePayload,
   type Payload,
 } from '../model/elements.js';
-import type { KeyReader } from '../model/key-reader.js';
+import type { KeyReader, WorkerReader } from '../model/key-reader.js';
 
 export const DEFAULT_SEPARATOR = '\x06\x16';
 const STEPS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
@@ -88,14 +88,46 @@ export function celeryQueue(name: ByteString, separator?: ByteString): JobQueue 
     name,
     stores,
     isWorkedOn: (nowMs, keys) => hasFetchedMessage(name, stores, nowMs, keys),
+    mayHaveWorker: (_nowMs, keys) => hasConnectedWorker(name, stores, keys),
     bookkeeping: [],
     idOf: (element) => messageOf(parsePayload(element))?.id,
   };
 }
 
 /**
- * Whether a worker holds a message with the route of those that wait. Celery has no heartbeat in its
- * keys, so the visibility timeout serves as the lease.
+ * Whether any worker of the database listens for remote control, which is also how a queue is paused.
+ * Returns undefined if the workers do not use remote control.
+ *
+ * Workers also publish heartbeats, but one with the solo pool sends none during a task. A subscription
+ * lasts as long as its process, and a new leader finds it in the replicated state.
+ */
+async function hasConnectedWorker(
+  name: ByteString,
+  stores: readonly JobStore[],
+  keys: WorkerReader,
+): Promise<boolean | undefined> {
+  // The channel is `/DB.celery.pidbox`, but an option removes the database from it.
+  const isOfDatabase = (pattern: ByteString) =>
+    Number(/\/(\d+)\./.exec(pattern)?.[1] ?? keys.db) === keys.db;
+  if ((await keys.subscribedPatterns('.pidbox')).some(isOfDatabase)) return true;
+  // A killed worker leaves its binding behind.
+  const prefix = (await routeOf(name, stores, keys))?.prefix ?? '';
+  return (await keys.members(`${prefix}${BINDINGS}celery.pidbox`)).length > 0 ? false : undefined;
+}
+
+/** Returns the route of a waiting message, and the prefix that the transport gives all keys. */
+async function routeOf(name: ByteString, stores: readonly JobStore[], keys: KeyReader) {
+  const [element] = (await Promise.all(stores.map((store) => endsOf(store, keys)))).flat();
+  const waiting = messageOf(parsePayload(element));
+  if (waiting === undefined) return undefined;
+  const { exchange, routingKey } = waiting;
+  const prefix = name.endsWith(routingKey) ? name.slice(0, name.length - routingKey.length) : '';
+  return { exchange, routingKey, prefix };
+}
+
+/**
+ * Whether a worker holds a message with the route of those that wait. A fetched message has no lease,
+ * so the visibility timeout serves as one.
  */
 async function hasFetchedMessage(
   name: ByteString,
@@ -103,11 +135,9 @@ async function hasFetchedMessage(
   nowMs: number,
   keys: KeyReader,
 ): Promise<boolean> {
-  const [element] = (await Promise.all(stores.map((store) => endsOf(store, keys)))).flat();
-  const waiting = messageOf(parsePayload(element));
-  if (waiting === undefined) return false;
-  const { exchange, routingKey } = waiting;
-  const prefix = name.endsWith(routingKey) ? name.slice(0, name.length - routingKey.length) : '';
+  const route = await routeOf(name, stores, keys);
+  if (route === undefined) return false;
+  const { exchange, routingKey, prefix } = route;
   const newest = await keys.range(`${prefix}unacked_index`, 'zset', -MAX_EXAMINED_UNACKED, -1);
   for (const { value: tag, score = 0 } of newest) {
     if (nowMs - 1_000 * score >= VISIBILITY_TIMEOUT_MS) continue;

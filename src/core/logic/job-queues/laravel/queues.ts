@@ -50,6 +50,9 @@ function laravelQueue(name: ByteString): JobQueue {
     idOf,
     countStalled: countExpired,
     isWorkedOn: (nowMs, keys) => hasLease(`${name}:reserved`, nowMs, keys),
+    // A paused worker finishes its job, so only an expired lease tells a dead worker from a paused one.
+    mayHaveWorker: async (_nowMs, keys) =>
+      (await keys.length(`${name}:reserved`, 'zset')) === 0 ? true : undefined,
     // Older versions record no time.
     readyAtMs(element) {
       const { createdAt, delay } = parsePayload(element);

@@ -1,7 +1,7 @@
 /** How a job library declares its keys. `libraries.ts` lists the declarations. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { KeyReader, MessageReader } from './key-reader.js';
+import type { KeyReader, MessageReader, WorkerReader } from './key-reader.js';
 
 export type LibraryName = 'BullMQ' | 'Bull' | 'Celery' | 'Sidekiq' | 'RQ' | 'Laravel';
 
@@ -37,6 +37,12 @@ export interface Failure {
   readonly reason: ByteString | undefined;
 }
 
+/** Each value changes when a job ends in that way, and is undefined if no such job is on record. */
+export interface Outcomes {
+  readonly success: string | undefined;
+  readonly failure: string | undefined;
+}
+
 export interface JobQueue {
   readonly library: LibraryName;
   /** The queue's main key, or the prefix of its keys without the last colon. */
@@ -68,8 +74,16 @@ export interface JobQueue {
   readonly countRunning?: (keys: KeyReader) => Promise<number>;
   /** Counts the jobs of a running store whose worker has let its lock or its lease expire. */
   readonly countStalled?: (store: JobStore, nowMs: number, keys: KeyReader) => Promise<number>;
-  /** Whether a worker that is probably alive holds one of the queue's jobs, or waits for a rate limit. */
+  /** Whether a worker that is probably alive holds one of the queue's jobs. */
   readonly isWorkedOn?: (nowMs: number, keys: KeyReader) => Promise<boolean>;
+  readonly isRateLimited?: (keys: KeyReader) => Promise<boolean>;
+  /**
+   * For a library that does not record its pauses: whether a queue from which no job is taken may
+   * still have a live worker. If the result is undefined, `isWorkedOn` decides.
+   */
+  readonly mayHaveWorker?: (nowMs: number, keys: WorkerReader) => Promise<boolean | undefined>;
+  /** Returns undefined if a success would leave no trace, so that any failure would look like an outage. */
+  readonly outcomes?: (keys: WorkerReader) => Promise<Outcomes | undefined>;
   /** Returns at most `count` of the latest failures, in any order. */
   readonly lastFailures?: (count: number, keys: MessageReader) => Promise<readonly Failure[]>;
   readonly countFailedSince?: (sinceMs: number, keys: KeyReader) => Promise<number>;

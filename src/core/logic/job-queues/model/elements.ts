@@ -1,7 +1,7 @@
 /** Samples and parses the elements of a queue's keys. Any application can have written them. */
 
 import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate } from './declaration.js';
+import type { Candidate, Outcomes } from './declaration.js';
 import type { KeyReader } from './key-reader.js';
 
 export type Payload = Readonly<Record<string, unknown>>;
@@ -32,6 +32,26 @@ export async function hasLease(key: ByteString, nowMs: number, keys: KeyReader):
   return (
     (await keys.length(key, 'zset')) > (await countExpired({ key, type: 'zset' }, nowMs, keys))
   );
+}
+
+/**
+ * Reads the outcomes from the sorted sets of the jobs that have succeeded and failed. `keepsSuccess`
+ * says whether the failed job with this id would have been kept if it had succeeded.
+ */
+export async function outcomesIn(
+  sets: { readonly succeeded: ByteString; readonly failed: ByteString },
+  keys: KeyReader,
+  keepsSuccess: (id: ByteString) => Promise<boolean>,
+): Promise<Outcomes | undefined> {
+  const [failed] = await keys.range(sets.failed, 'zset', -1, -1);
+  if (failed !== undefined && !(await keepsSuccess(failed.value))) return undefined;
+  const [succeeded] = await keys.range(sets.succeeded, 'zset', -1, -1);
+  // If the set is ordered by expiry, a new job need not be its last, but changes its length.
+  const count = await keys.length(sets.succeeded, 'zset');
+  return {
+    success: succeeded && `${count} ${succeeded.score} ${succeeded.value}`,
+    failure: failed && `${failed.score} ${failed.value}`,
+  };
 }
 
 /** Returns an empty object for anything but a JSON object or array. */

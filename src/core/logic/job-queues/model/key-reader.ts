@@ -43,6 +43,18 @@ export interface MessageReader extends KeyReader {
   readonly lastField: (key: ByteString, name: ByteString) => Promise<ByteString | undefined>;
 }
 
+/** Also reads what the leader needs to tell how the workers are doing. */
+export interface WorkerReader extends KeyReader {
+  readonly db: number;
+  /** Returns the first value of each of the last entries of a stream, with its id. The newest is first. */
+  readonly lastEntries: (
+    key: ByteString,
+    count: number,
+  ) => Promise<readonly { readonly id: string; readonly value: ByteString | undefined }[]>;
+  /** Returns the channel patterns with this ending to which a client of any gateway subscribes. */
+  readonly subscribedPatterns: (suffix: ByteString) => Promise<readonly ByteString[]>;
+}
+
 /** Reads each fact once. The keys of one queue lead to the same evidence, and several libraries sample one key. */
 export function remembering(keys: KeyReader): KeyReader {
   const once = <Args extends unknown[], Result>(read: (...args: Args) => Result) => {

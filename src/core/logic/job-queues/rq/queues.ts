@@ -7,7 +7,7 @@ import { inflateSync } from 'node:zlib';
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
-import { countExpired, endsOf, hasLease } from '../model/elements.js';
+import { countExpired, endsOf, hasLease, outcomesIn } from '../model/elements.js';
 import type { KeyReader, MessageReader, StoredElement } from '../model/key-reader.js';
 
 const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
@@ -150,6 +150,12 @@ function rqQueue(prefix: ByteString, name: ByteString): JobQueue {
     // A worker's heartbeat postpones the score of its job in `wip`.
     countStalled: countExpired,
     isWorkedOn: (nowMs, keys) => hasLease(`${prefix}:wip:${name}`, nowMs, keys),
+    outcomes: (keys) =>
+      outcomesIn(
+        { succeeded: `${prefix}:finished:${name}`, failed: `${prefix}:failed:${name}` },
+        keys,
+        async (id) => (await keys.fields(`${prefix}:job:${id}`, ['result_ttl']))[0] !== '0',
+      ),
     async lastFailures(count, keys) {
       const last = await keys.range(`${prefix}:failed:${name}`, 'zset', -count, -1);
       return await Promise.all(

@@ -4,7 +4,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, Failure, JobQueue, JobStore } from '../model/declaration.js';
+import type { Candidate, Failure, JobQueue, JobStore, Outcomes } from '../model/declaration.js';
 import { bytesIn, endsOf, numberIn, parsePayload } from '../model/elements.js';
 import type { KeyReader } from '../model/key-reader.js';
 
@@ -36,6 +36,9 @@ export async function recogniseSidekiq(
       ...common,
       stores: [{ ...shared!, key, type }],
       ...(shared!.name !== 'schedule' && { lastFailures }),
+      ...(shared!.name === 'retry' && {
+        outcomes: (reader: KeyReader) => outcomesOf(key.slice(0, -'retry'.length), reader),
+      }),
     };
   }
   const queue = jobs.find((job) => key.endsWith(`queue:${job.queue}`))?.queue;
@@ -44,10 +47,21 @@ export async function recogniseSidekiq(
   return {
     ...common,
     stores: [{ key, type: 'list', name: 'queue', state: 'waiting' }],
+    // Sidekiq Pro lists the names of the paused queues in this set.
+    isPaused: async (reader) => (await reader.members(`${namespace}paused`)).includes(queue),
     readyAtMs: (element) => unixMsIn(parsePayload(element).enqueued_at),
     countRunning: (reader) => countRunning(namespace, queue, reader),
     isWorkedOn: async (_nowMs, reader) => (await countRunning(namespace, queue, reader)) > 0,
   };
+}
+
+/** Sidekiq counts the runs of all queues together. A failed run also counts as processed. */
+async function outcomesOf(namespace: ByteString, keys: KeyReader): Promise<Outcomes> {
+  const [processed = '0', failed = '0'] = await Promise.all([
+    keys.string(`${namespace}stat:processed`),
+    keys.string(`${namespace}stat:failed`),
+  ]);
+  return { success: String(Number(processed) - Number(failed)), failure: failed };
 }
 
 function unixMsIn(value: unknown): number | undefined {

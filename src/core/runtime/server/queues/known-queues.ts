@@ -8,11 +8,12 @@ import {
   ownersOf,
   type Candidate,
   type JobQueue,
-  type KeyReader,
+  type WorkerReader,
 } from '../../../logic/job-queues/index.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
 import { thinOut } from '../../../logic/redis-commands/batch/queue-keys.js';
+import type { QueueTimers } from './queue-timers.js';
 import type { Slices } from './slices.js';
 import { digestOf, MAX_UNRECOGNISED_LISTS, type WorkerRecord } from './worker-record.js';
 
@@ -25,15 +26,15 @@ export interface KnownQueue {
   hasHadWorker: boolean;
   /** When the queue last had a key or a worker's attention. Undefined before its first reading. */
   seenAtMs?: number;
-  /** Since when the queue has had due jobs, but no progress. */
-  idleSinceMs?: number | undefined;
+  /** Undefined before the queue's first reading. */
+  timers?: QueueTimers;
 }
 
 /** What the steps of one reading share. */
 export interface Reading {
   readonly slices: Slices;
   readonly record: WorkerRecord;
-  readonly keysOf: (db: number) => KeyReader;
+  readonly keysOf: (db: number) => WorkerReader;
 }
 
 /** Every library takes a waiting job with one of these, or with a command that reports the same event. */

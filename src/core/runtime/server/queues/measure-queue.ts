@@ -1,4 +1,4 @@
-/** Counts the jobs of one queue, and decides whether it is stuck. */
+/** Counts the jobs of one queue, and finds out whether its workers are in trouble. */
 
 import type { ByteString } from '../../../base/codec/byte-string.js';
 import { QUEUE_STUCK_MS } from '../../../base/limits.js';
@@ -12,26 +12,27 @@ import {
   type QueueDetails,
 } from '../../../logic/job-queues/index.js';
 import type { KnownQueue, Reading } from './known-queues.js';
+import { QueueTimers, type Moment, type TroubleTimes } from './queue-timers.js';
 import { digestOf } from './worker-record.js';
 
-export interface QueueFigures extends JobCounts, QueueDetails {
+export interface QueueFigures extends JobCounts, QueueDetails, TroubleTimes {
   readonly library: LibraryName;
   readonly db: number;
   readonly name: ByteString;
+  readonly hasHadWorker: boolean;
   readonly isStuck: boolean;
 }
 
 /** Only a worker puts a job into one of these states. */
 const AFTER_START: readonly JobState[] = ['running', 'failed', 'completed'];
-/** A queue that an earlier leader found stuck is watched for this long, because it may have recovered since. */
-const CONFIRMATION_MS = 10_000;
 
-/** Updates `known` and the record. `nowMs` is monotonic, and `wallMs` is the Unix time. */
+/** Updates `known` and the record. */
 export async function measureQueue(
   known: KnownQueue,
   { record, keysOf }: Reading,
-  { nowMs, wallMs }: { readonly nowMs: number; readonly wallMs: number },
+  moment: Moment,
 ): Promise<QueueFigures> {
+  const { nowMs, wallMs } = moment;
   const { db, digest, queue } = known;
   const keys = keysOf(db);
   const counted = await countJobs(queue, keys, wallMs);
@@ -39,19 +40,27 @@ export async function measureQueue(
   const { isTakenFrom } = known;
   known.isTakenFrom = false;
   const isDue = backlogOf(counted.counts) > 0 && details.isPaused !== true;
-  const isWorkedOn = isTakenFrom || (isDue && (await queue.isWorkedOn?.(wallMs, keys)) === true);
+  const isLimited = isDue && (await queue.isRateLimited?.(keys)) === true;
+  const isIdle = isDue && !isTakenFrom && !isLimited;
+  const isHeld = isIdle && (await queue.isWorkedOn?.(wallMs, keys)) === true;
   const filled = counted.stores.filter(({ count }) => count > 0);
   known.hasHadWorker ||=
-    isWorkedOn ||
+    isTakenFrom ||
+    isLimited ||
+    isHeld ||
     record.has(digest) ||
     filled.some(({ key, state }) => AFTER_START.includes(state) || record.has(digestOf(db, key)));
   if (isTakenFrom || filled.length > 0 || known.seenAtMs === undefined) known.seenAtMs = nowMs;
+  const { hasHadWorker } = known;
+  if (hasHadWorker) record.noteQueue(digest);
 
-  const isIdle = known.hasHadWorker && isDue && !isWorkedOn;
-  const wasStuck = isIdle && record.wasStuck(digest);
-  const startMs = wasStuck ? nowMs - QUEUE_STUCK_MS + CONFIRMATION_MS : nowMs;
-  known.idleSinceMs = isIdle ? (known.idleSinceMs ?? startMs) : undefined;
-  const isStuck = nowMs - (known.idleSinceMs ?? nowMs) >= QUEUE_STUCK_MS;
-  if (known.hasHadWorker) record.noteQueue(digest, isStuck || wasStuck);
-  return { library: queue.library, db, name: queue.name, ...counted.counts, ...details, isStuck };
+  const isAbandoned =
+    isIdle && hasHadWorker && !((await queue.mayHaveWorker?.(wallMs, keys)) ?? isHeld);
+  const outcomes = await queue.outcomes?.(keys);
+  const seen = { isIdle, isAbandoned, outcomes, oldestAgeMs: details.oldestAgeMs };
+  known.timers ??= new QueueTimers(digest, record, moment, seen);
+  const times = known.timers.update(seen, record, moment);
+  const isStuck = times.abandonedMs >= QUEUE_STUCK_MS;
+  const { library, name } = queue;
+  return { library, db, name, ...counted.counts, ...details, ...times, hasHadWorker, isStuck };
 }

@@ -1,7 +1,7 @@
 /** The series of the job queues. Each queue counts in one series of a metric, so any sum is right. */
 
 import { textOfBytes } from '../../../base/codec/byte-string.js';
-import { MAX_NAMED_QUEUES } from '../../../base/limits.js';
+import { MAX_NAMED_QUEUES, QUEUE_STUCK_MS } from '../../../base/limits.js';
 import { printable } from '../../../base/text.js';
 import { backlogOf } from '../../../logic/job-queues/index.js';
 import type { Exposition, Labels } from '../monitor/exposition.js';
@@ -19,15 +19,19 @@ const STATES: Readonly<Record<string, (queue: QueueFigures) => number | null>> =
   failed: ({ failedCount }) => failedCount,
 };
 
-/** Stuck queues come first. The others keep their names as far as possible, so that their series go on. */
+/** Stuck queues come first, and then others in trouble. The rest keep their names if possible, so that their series go on. */
 export function chooseNamed(
   queues: readonly QueueFigures[],
   earlier: readonly QueueFigures[],
 ): readonly QueueFigures[] {
   const idOf = ({ db, name }: QueueFigures): string => `${db} ${name}`;
   const named = new Set(earlier.map(idOf));
-  const rankOf = (queue: QueueFigures): number =>
-    queue.isStuck ? 0 : named.has(idOf(queue)) ? 1 : 2;
+  const rankOf = (queue: QueueFigures): number => {
+    if (queue.isStuck) return 0;
+    const troubleMs = Math.max(queue.idleMs, queue.failingMs ?? 0);
+    if (troubleMs >= QUEUE_STUCK_MS) return queue.hasHadWorker ? 1 : 2;
+    return named.has(idOf(queue)) ? 3 : 4;
+  };
   return queues.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, MAX_NAMED_QUEUES);
 }
 
@@ -55,8 +59,24 @@ export function writeQueueMetrics(
   );
   out.gauge(
     'omnikv_queues_stuck',
-    'Queues whose workers have taken none of their due jobs for five minutes.',
+    'Queues with due jobs whose workers have been gone for five minutes.',
     each((group) => group.filter(({ isStuck }) => isStuck).length),
+  );
+  out.gauge(
+    'omnikv_queue_idle_seconds',
+    'How long no due job has been taken from a queue that is not known to be paused, rate-limited or stuck.',
+    [true, false].flatMap((hasHadWorker) => {
+      const idleMsOf = (queue: QueueFigures): number =>
+        queue.hasHadWorker === hasHadWorker && !queue.isStuck ? queue.idleMs : 0;
+      return each((group) => longestSeconds(group.map(idleMsOf)), {
+        had_worker: String(hasHadWorker),
+      });
+    }),
+  );
+  out.gauge(
+    'omnikv_queue_failing_seconds',
+    'How long jobs have kept failing without a success between them.',
+    each((group) => longestSeconds(group.map(({ failingMs }) => failingMs))),
   );
   out.gauge(
     'omnikv_queue_jobs',
@@ -72,11 +92,7 @@ export function writeQueueMetrics(
       const due = group.filter((queue) => backlogOf(queue) > 0);
       // Celery records no times, so it has no series even while its queues are empty.
       if (due.length === 0) return group[0]!.library === 'Celery' ? undefined : 0;
-      const ageMs = combine(
-        due.map(({ oldestAgeMs }) => oldestAgeMs),
-        (a, b) => Math.max(a, b),
-      );
-      return ageMs && ageMs / 1_000;
+      return longestSeconds(due.map(({ oldestAgeMs }) => oldestAgeMs));
     }),
   );
 }
@@ -84,6 +100,11 @@ export function writeQueueMetrics(
 /** Names that are equal in this form share their series. */
 function labelOf({ name }: QueueFigures): string {
   return printable((textOfBytes(name) ?? name).slice(0, MAX_LABEL_LENGTH));
+}
+
+function longestSeconds(durationsMs: readonly (number | null)[]): number | undefined {
+  const longestMs = combine(durationsMs, (a, b) => Math.max(a, b));
+  return longestMs && Math.round(longestMs) / 1_000;
 }
 
 function combine(

@@ -6,7 +6,7 @@
 
 import { AssertionError } from '../../../base/assert.js';
 import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { stateKeys } from '../../../logic/job-queues/index.js';
+import { workerKeys } from '../../../logic/job-queues/index.js';
 import { expectationOf } from '../../../logic/kv/expectations.js';
 import type { KvStateMachine } from '../../../logic/kv/index.js';
 import type { Replica } from '../../replica/replica.js';
@@ -113,7 +113,7 @@ export class QueueWatch {
     const reading: Reading = {
       slices,
       record: new WorkerRecord(expectationOf(stateMachine, 'workers')),
-      keysOf: (db) => slices.bounded(stateKeys(stateMachine, db, slices.run, MAX_READ_ELEMENTS)),
+      keysOf: (db) => slices.bounded(workerKeys(stateMachine, db, slices.run, MAX_READ_ELEMENTS)),
     };
     await known.search(reading);
     const figures: QueueFigures[] = [];

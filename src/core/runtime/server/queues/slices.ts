@@ -1,7 +1,7 @@
 /** Cuts a long series of reads into short slices of the event loop, and measures their time. */
 
 import type { Clock, Scheduler } from '../../../io/platform/ports/index.js';
-import type { KeyReader, RunRead } from '../../../logic/job-queues/index.js';
+import type { RunRead, WorkerReader } from '../../../logic/job-queues/index.js';
 
 const SLICE_MS = 2;
 /** A slice that took longer was probably suspended, which costs no CPU time. */
@@ -50,7 +50,7 @@ export class Slices {
   };
 
   /** `keys` must read through `run`. The result hides large values. */
-  bounded(keys: KeyReader): KeyReader {
+  bounded(keys: WorkerReader): WorkerReader {
     return {
       ...keys,
       range: async (...args) =>
