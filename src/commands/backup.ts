@@ -71,13 +71,14 @@ export default class Backup extends ClusterCommand {
   static override summary = 'Save all data in one file, or keep an archive of changes.';
   static override description =
     'The file holds one consistent state, with every write that was acknowledged before the command ' +
-    'began. It is verified before it gets its final name, and never replaces another file. A name that ends in .gz is compressed. ' +
+    'began. It is verified before it gets its final name, and replaces no file unless --overwrite is given. A name that ends in .gz is compressed. ' +
     'If config/backup.toml has a key, the file is encrypted with it. ' +
     'With --follow, the command runs until it is stopped, and keeps snapshots and the log in a directory or bucket, ' +
     'from which restore and export read the state of any second. To keep such an archive in the background, give --backup to init, start or run.';
   static override examples = [
     '<%= config.bin %> backup today.omnikv',
     '<%= config.bin %> backup "$(date +%F).omnikv"',
+    '<%= config.bin %> backup nightly.omnikv --overwrite',
     '<%= config.bin %> backup - | gzip > today.omnikv.gz',
   ];
   static override args = {
@@ -88,6 +89,10 @@ export default class Backup extends ClusterCommand {
     }),
   };
   static override flags = {
+    overwrite: boolean({
+      description: 'replace FILE in one step, if it is an earlier backup of this cluster',
+      exclusive: ['follow', 'no-archive', 'accept-disk'],
+    }),
     follow: boolean({ description: 'keep an archive up to date in a directory or bucket' }),
     keep: retentionFlag({
       description: `with --follow, how far back the archive reaches (as so far, or ${DEFAULT_KEEP})`,
@@ -165,6 +170,7 @@ export default class Backup extends ClusterCommand {
       return await takeBackup(cluster, {
         file,
         key,
+        mayOverwrite: flags.overwrite,
         timeoutMs: flags.timeout,
         signal: interruption.signal,
         note: (text) => this.output.note(text),

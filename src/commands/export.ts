@@ -31,13 +31,14 @@ import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.js';
 import { workingDirectory } from '../core/io/platform/surroundings.js';
 import { isStandardOutput, makePrivateIfNew } from '../core/tools/files/index.js';
 import {
+  checkOverwrite,
   isBucketUrl,
   isEncryptedName,
   writeFileAt,
   type EncryptionKey,
   type ReadingKey,
 } from '../core/tools/object-store/index.js';
-import { EXPORT_FORMATS, writeExport, writeRdb } from '../core/tools/formats/index.js';
+import { EXPORT_FORMATS, isExport, writeExport, writeRdb } from '../core/tools/formats/index.js';
 import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
 import { printable } from '../core/base/text.js';
 import {
@@ -92,6 +93,10 @@ export default class Export extends ClusterCommand {
     output: string({
       description: 'a new file; .gz compresses it, and .age encrypts it',
       helpValue: 'FILE',
+    }),
+    overwrite: boolean({
+      description: 'replace --output in one step, if it is an earlier export in this format',
+      dependsOn: ['output'],
     }),
     from: string({
       description: 'read the data directory of a stopped node instead',
@@ -154,7 +159,7 @@ export default class Export extends ClusterCommand {
           format === 'csv' && this.output.isTerminal ? printable(text) : text,
         );
       }
-    } else await this.#write(path, chunks, format === 'rdb');
+    } else await this.#write(path, chunks, { format, mayOverwrite: flags.overwrite });
     if (!isPrinted) this.output.line(`${path}: ${counted(this.#keyCount, 'key')}`);
     this.output.success({ keys: this.#keyCount });
   }
@@ -162,7 +167,7 @@ export default class Export extends ClusterCommand {
   async #write(
     path: string,
     chunks: AsyncIterable<string | Uint8Array>,
-    isBinary: boolean,
+    { format, mayOverwrite }: { readonly format: Format; readonly mayOverwrite: boolean },
   ): Promise<void> {
     const { interruption } = this;
     const bytes = async function* () {
@@ -171,9 +176,15 @@ export default class Export extends ClusterCommand {
     };
     interruption.begin();
     try {
+      const overwrites =
+        mayOverwrite &&
+        (await checkOverwrite(path, this.#outputKey, async (input) =>
+          (await isExport(input, format)) ? undefined : `it is not an export as ${format}`,
+        ));
       await writeFileAt(path, bytes(), {
         key: this.#outputKey,
-        isBinary,
+        isBinary: format === 'rdb',
+        overwrites,
         signal: interruption.signal,
         note: (text) => this.output.note(text),
       });

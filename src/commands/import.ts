@@ -113,6 +113,10 @@ export default class Import extends BatchCommand {
     }),
     replace: boolean({ description: "make the selected keys equal to the source's, in one step" }),
     ...replacementFlags(),
+    'overwrite-saved': boolean({
+      description: 'let --save FILE overwrite the keys that the last --replace has saved there',
+      dependsOn: ['replace', 'save'],
+    }),
     ...contentFlags(),
     ...redisUrlFlags(),
     ...skipFlag(),

@@ -18,7 +18,7 @@ import {
   type Replacement,
   type ReplaceStep,
 } from '../../core/tools/import/index.js';
-import { checkNewFile, isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
+import { isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
 import { errorOfRejection, isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
 import { applyBucketFlags } from '../base/bucket-flags.js';
 import {
@@ -41,7 +41,13 @@ import {
   renderReplacement,
   type Wording,
 } from '../views/render-replacement.js';
-import { fileFor, noteTakingBack, saveOptionsOf, type SaveContext } from './save-replaced.js';
+import {
+  checkSavedFile,
+  fileFor,
+  noteTakingBack,
+  saveOptionsOf,
+  type SaveContext,
+} from './save-replaced.js';
 
 type Flags = SourceFlags & ReplacementFlags & SaveContext['flags'];
 
@@ -170,6 +176,8 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
   applyBucketFlags(flags, flags.save);
   const id = newReplacementId();
   const file = fileFor(id, flags.save);
+  if (flags['overwrite-saved'] === true && file !== resolveLocation(flags.save ?? '.'))
+    throw usageError(context.name, '--overwrite-saved needs --save with the name of a file');
   let result: JsonObject = { resumed: true };
   let replacement: Pick<Replacement, 'id' | 'undo'> = { id };
   try {
@@ -184,7 +192,6 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
           digestOf({ ...context, source: each }),
         ),
       isRepeatable: source !== '-',
-      comparesValues: context.name === 'undo' || flags.yes !== true,
       interruption,
       open: () => openForReplacement(file, context),
       confirm: async (data, preview) => {
@@ -218,7 +225,7 @@ export async function runReplacement(context: ReplaceContext): Promise<JsonObjec
 /** Fails before anything is staged if the keys could not be saved, or if no person can be asked. */
 async function openForReplacement(file: string, context: ReplaceContext): Promise<ImportData> {
   const { source, flags, output, interruption } = context;
-  await checkNewFile(file);
+  await checkSavedFile(file, context);
   const data = await context.open();
   if (flags.yes === true || (source !== '-' && canAsk(output))) {
     interruption.begin();
@@ -232,16 +239,14 @@ async function openForReplacement(file: string, context: ReplaceContext): Promis
   });
 }
 
-async function confirm(
-  file: string,
-  preview: Preview,
-  { flags, output, wording = IMPORT_WORDING, interruption: { signal } }: ReplaceContext,
-): Promise<boolean> {
+async function confirm(file: string, preview: Preview, context: ReplaceContext): Promise<boolean> {
+  const { flags, output, wording = IMPORT_WORDING } = context;
+  const { signal } = context.interruption;
   if (flags.yes === true) return true;
   for (const line of wording.cautions(preview, file)) output.note(line);
   if (!(await ask(`${wording.question(preview)} [y/N] `, signal))) return false;
   // The question may have been open for long.
-  await checkNewFile(file, signal);
+  await checkSavedFile(file, context, signal);
   return true;
 }
 

@@ -9,11 +9,12 @@ import { OmnikvError } from '../../core/base/errors.js';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
 import { printable } from '../../core/base/text.js';
 import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.js';
-import { openNewSnapshot, saveBackup } from '../../core/tools/backup/index.js';
+import { openNewSnapshot, saveBackup, unlessBackupOf } from '../../core/tools/backup/index.js';
 import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.js';
 import {
   countSavedKeys,
   describeLibraries,
+  describeSavedFile,
   newReplacementId,
   replacedKeysIn,
   type OverwrittenKeys,
@@ -21,6 +22,7 @@ import {
 } from '../../core/tools/import/index.js';
 import {
   checkNewFile,
+  checkOverwrite,
   isBucketUrl,
   resolveLocation,
   writeFileAt,
@@ -38,7 +40,8 @@ import { runStep } from '../terminal/progress.js';
 export interface SaveContext {
   /** The command that has replaced the keys, if it is the running one. */
   readonly name?: 'import' | 'undo';
-  readonly flags: KeyFileFlags & SaveFlags & { readonly timeout: number };
+  readonly flags: KeyFileFlags &
+    SaveFlags & { readonly timeout: number; readonly 'overwrite-saved'?: boolean };
   /** Encrypts the saved keys. */
   readonly key: EncryptionKey | undefined;
   readonly cluster: ClusterLocation;
@@ -66,6 +69,27 @@ export function fileFor(id: string, place = '.', extension = 'omnikv'): string {
     /^s3:\/\/[^/]+$/.test(location) ||
     statusOf(location)?.isDirectory() === true;
   return isFolder ? `${location.replace(/\/$/, '')}/replaced-${id}.${extension}` : location;
+}
+
+/**
+ * Throws unless the replaced keys can be saved in `file`. Returns whether they overwrite those of an earlier
+ * replacement, which is the only file that a replacement ever removes, and only if the user names it.
+ */
+export async function checkSavedFile(
+  file: string,
+  { flags, key, cluster }: SaveContext,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const overwrites =
+    flags['overwrite-saved'] === true &&
+    (await checkOverwrite(file, key, async (input) => {
+      const objection = await unlessBackupOf(cluster.clusterId)(input);
+      if (objection !== undefined || (await describeSavedFile(file, key))) return objection;
+      return 'it is not a whole file of replaced keys';
+    }));
+  // The new file is written beside the one that it overwrites.
+  await checkNewFile(overwrites ? `${file}.new` : file, signal);
+  return overwrites;
 }
 
 export function saveOptionsOf(context: SaveContext): SaveOptions<Saved> {
@@ -147,27 +171,23 @@ export async function saveOverwritten(
   return { saved: keyCount, file };
 }
 
-async function write(
-  file: string,
-  id: string,
-  { flags, key, cluster, interruption: { signal } }: SaveContext,
-): Promise<number> {
-  try {
-    await checkNewFile(file, signal);
-  } catch (error) {
-    // An earlier command may have died between the file and the drop. Reading a pipe would block.
-    const mayBeOwn = isBucketUrl(file) || statusOf(file)?.isFile() === true;
-    const keyCount = mayBeOwn ? await countSavedKeys(file, id, key) : undefined;
-    if (keyCount === undefined) throw error;
+async function write(file: string, id: string, context: SaveContext): Promise<number> {
+  const { flags, key, cluster } = context;
+  const { signal } = context.interruption;
+  // An earlier command may have died between the file and the drop. Reading a pipe would block.
+  const mayBeOwn = isBucketUrl(file) || statusOf(file)?.isFile() === true;
+  const savedCount = mayBeOwn ? await countSavedKeys(file, id, key) : undefined;
+  if (savedCount !== undefined) {
     if (!isBucketUrl(file)) await syncDirectoryIfPossible(dirname(file));
-    return keyCount;
+    return savedCount;
   }
+  const overwrites = await checkSavedFile(file, context, signal);
   const deadlineMs = Math.max(flags.timeout, DEFAULT_SNAPSHOT_TIMEOUT_MS);
   const snapshot = await openNewSnapshot(cluster, { deadlineMs, signal });
   const { keyCount, chunks } = await replacedKeysIn(snapshot, id).finally(() =>
     snapshot.file.close(),
   );
-  await saveBackup(file, chunks, { key, signal });
+  await saveBackup(file, chunks, { key, signal, overwrites });
   return keyCount;
 }
 

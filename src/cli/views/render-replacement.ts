@@ -63,7 +63,7 @@ export function notePreview(
     const keys = preview.keys[change];
     if (keys.count > 0) output.note(`${labels[change]}: ${listFewKeys(keys)}`);
   }
-  const { unchangedCount = 0 } = preview;
+  const { unchangedCount } = preview;
   // Beside keys that return, the unchanged ones are no news.
   if (unchangedCount > 0 && preview.keys.add.count === 0)
     output.note(`${labels.unchanged}: ${counted(unchangedCount, 'key')}`);
@@ -78,12 +78,12 @@ export function countsOf({ undo }: ImportData, preview: Preview): JsonObject {
     keys: { add, replace, remove },
     unchangedCount,
   } = preview;
-  const counts = {
+  return {
     added: add.count,
-    replaced: replace.count + (undo === undefined ? 0 : (unchangedCount ?? 0)),
+    replaced: replace.count + (undo === undefined ? 0 : unchangedCount),
     removed: remove.count,
+    unchanged: unchangedCount,
   };
-  return unchangedCount === undefined ? counts : { ...counts, unchanged: unchangedCount };
 }
 
 /** Prints the result of a replacement, and returns it as JSON. */

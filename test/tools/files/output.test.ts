@@ -75,3 +75,18 @@ it('a large file is synced as it grows, so that no single sync holds up the log 
   await writeOutput(join(root, 'backup'), Readable.from(chunks), { isBinary: true });
   expect(syncedSizes).toEqual([1, 2, 2.5]);
 });
+
+it('an overwritten file stays whole until the new one is complete, and after a failure', async () => {
+  await write('a', 'first');
+  async function* chunks(failure?: Error) {
+    yield Buffer.from('second');
+    expect(await Promise.resolve(files().a)).toBe('first');
+    if (failure !== undefined) throw failure;
+  }
+  const options = { isBinary: false, overwrites: true };
+  const failure = new Error('the cluster is gone');
+  await expect(writeOutput(join(root, 'a'), chunks(failure), options)).rejects.toBe(failure);
+  expect(files()).toEqual({ a: 'first' });
+  await writeOutput(join(root, 'a'), chunks(), options);
+  expect(files()).toEqual({ a: 'second' });
+});

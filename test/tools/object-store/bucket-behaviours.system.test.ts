@@ -10,6 +10,7 @@ import { archiveSource, checkArchive, openCatalog } from '../../../src/core/tool
 import { PACE } from '../../../src/core/tools/archive/write/context.js';
 import {
   checkNewFile,
+  checkOverwrite,
   openStore,
   writeFileAt,
 } from '../../../src/core/tools/object-store/index.js';
@@ -255,4 +256,25 @@ it('points to an endpoint that names the bucket, and stores nothing under the wr
   const read = readAll((await openStore('s3://acme')).get('monday'));
   await expect(read).rejects.toThrow('no such object; the endpoint also has the name acme');
   expect(bucket.objects.size).toBe(0);
+});
+
+it('an object is overwritten only if it raises no objection, and stays whole if the upload fails', async () => {
+  useS3Endpoint(await new MockBucket({}).start());
+  const url = 's3://acme/nightly';
+  const check = (objection?: string) =>
+    checkOverwrite(url, undefined, () => Promise.resolve(objection));
+  const stored = async () => await readAll((await openStore('s3://acme')).get('nightly'));
+  const options = { isBinary: true, overwrites: true };
+  expect(await check()).toBe(false);
+  await writeFileAt(url, chunksOf(Buffer.from('first')), { isBinary: true });
+  await expect(check('it is foreign')).rejects.toThrow('not overwritten, because it is foreign');
+  expect(await check()).toBe(true);
+  async function* failing() {
+    yield* chunksOf(LARGE);
+    throw new Error('the cluster is gone');
+  }
+  await expect(writeFileAt(url, failing(), options)).rejects.toThrow('the cluster is gone');
+  expect(String(await stored())).toBe('first');
+  await writeFileAt(url, chunksOf(Buffer.from('second')), options);
+  expect(String(await stored())).toBe('second');
 });

@@ -19,5 +19,6 @@ export {
   usersOf,
   type StateSource,
 } from './state-source.js';
+export { unlessBackupOf } from './earlier-backup.js';
 export { takeBackup } from './take-backup.js';
 export { verifyFiles } from './verify-files.js';

@@ -11,6 +11,7 @@ import { readOpenSnapshot } from './read-snapshot.js';
 interface SaveOptions {
   readonly key?: EncryptionKey | undefined;
   readonly signal?: AbortSignal | undefined;
+  readonly overwrites?: boolean | undefined;
 }
 
 /**
@@ -20,7 +21,7 @@ interface SaveOptions {
 export async function saveBackup(
   location: string,
   chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  { key, signal }: SaveOptions = {},
+  { key, signal, overwrites }: SaveOptions = {},
 ): Promise<void> {
   const written = createHash('sha256');
   async function* hashed(): AsyncGenerator<Uint8Array, void> {
@@ -29,7 +30,7 @@ export async function saveBackup(
       yield chunk;
     }
   }
-  await writeFileAt(location, hashed(), { key, signal, isBinary: true });
+  await writeFileAt(location, hashed(), { key, signal, overwrites, isBinary: true });
   const read = createHash('sha256');
   const { file, name } = await openBackup(location, key);
   try {

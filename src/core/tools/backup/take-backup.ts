@@ -3,17 +3,18 @@
  * before the call.
  *
  * Each chunk is validated as it is copied, and the file is synced before it gets its final name. A
- * failure or interruption leaves no file behind, although a pipe may have received part of the
+ * failure or interruption leaves no new file behind and an earlier one whole, although a pipe may have received part of the
  * backup.
  */
 
 import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
 import { errorIdOf } from '../../base/errors.js';
-import { writeFileAt, type EncryptionKey } from '../object-store/index.js';
+import { checkOverwrite, writeFileAt, type EncryptionKey } from '../object-store/index.js';
 import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
 import { countKeys } from '../../logic/kv/model/record.js';
 import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
 import type { SnapshotPart } from '../../logic/wire/snapshot-codec.js';
+import { unlessBackupOf } from './earlier-backup.js';
 import { stopIfAborted } from './ended.js';
 import { openCurrentState } from './new-snapshot.js';
 import { readOpenSnapshot } from './read-snapshot.js';
@@ -22,6 +23,8 @@ export interface TakeBackupOptions {
   /** A new file or s3:// object, a pipe, or `-`. A name that ends in .gz is compressed. */
   readonly file: string;
   readonly key?: EncryptionKey | undefined;
+  /** Whether `file` may be an earlier backup of this cluster, which is then replaced. */
+  readonly mayOverwrite?: boolean | undefined;
   /** How long the leader may take to create the snapshot. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -40,7 +43,7 @@ export interface BackupReport {
 /** Throws OMNIKV_IO, OMNIKV_DISK_FULL, OMNIKV_INTERRUPTED, or any error of a cluster read. */
 export async function takeBackup(
   cluster: ClusterLocation,
-  { file, key, timeoutMs, signal, note }: TakeBackupOptions,
+  { file, key, mayOverwrite, timeoutMs, signal, note }: TakeBackupOptions,
 ): Promise<BackupReport> {
   const report = { file, snapshotIdx: 0, keyCount: 0, sizeBytes: 0 };
   async function* chunks(): AsyncGenerator<Uint8Array, void> {
@@ -57,7 +60,9 @@ export async function takeBackup(
     }
   }
   try {
-    await writeFileAt(file, chunks(), { key, isBinary: true, signal, note });
+    const overwrites =
+      mayOverwrite === true && (await checkOverwrite(file, key, unlessBackupOf(cluster.clusterId)));
+    await writeFileAt(file, chunks(), { key, isBinary: true, overwrites, signal, note });
   } catch (error) {
     // A closed pipe also aborts the signal, but its own error explains the failure better.
     if (errorIdOf(error) !== 'OMNIKV_IO') stopIfAborted(signal, 'backup');

@@ -1,7 +1,7 @@
 /**
  * Writes a stream of bytes to a new file, a pipe, a device or standard output (`-`).
  *
- * A file gets its name only when it is complete and synced, and never replaces another file. The
+ * A file gets its name only when it is complete and synced, and replaces another file only if asked. The
  * partial file of a killed process is removed when the same host next writes a file into that
  * directory.
  */
@@ -26,6 +26,8 @@ export interface WriteOutputOptions {
   readonly signal?: AbortSignal | undefined;
   /** Receives a sentence about each partial file of an earlier run. */
   readonly note?: ((text: string) => void) | undefined;
+  /** Replaces the regular file at the path in one step, once the new one is complete. */
+  readonly overwrites?: boolean | undefined;
   /** Transforms the bytes after any compression. */
   readonly encrypt?: (chunks: Chunks) => Chunks;
 }
@@ -185,7 +187,7 @@ async function openPipe(path: string, signal: AbortSignal | undefined): Promise<
 }
 
 async function writeNewFile(path: string, chunks: Chunks, options: WriteOutputOptions) {
-  rejectExisting(path);
+  if (options.overwrites !== true) rejectExisting(path);
   const host = createHash('sha256').update(hostname()).digest('hex').slice(0, 8);
   removePartialFiles(dirname(path), host, options);
   const partial = `${path}.omnikv-${host}-${process.pid}.tmp`;
@@ -206,11 +208,27 @@ async function writeAndPublish(
 ) {
   try {
     await writeSyncedFile(partial, chunks, options.signal);
-    publish(partial, path);
+    if (options.overwrites === true) overwrite(partial, path);
+    else publish(partial, path);
     await syncDirectoryIfPossible(dirname(path));
   } finally {
     fs.rmSync(partial, { force: true });
   }
+}
+
+/** The file keeps its owner and mode, so that a job that copies it elsewhere can still read it. */
+function overwrite(partial: string, path: string): void {
+  const previous = fs.lstatSync(path, { throwIfNoEntry: false });
+  if (previous?.isFile() === false) rejectExisting(path);
+  try {
+    if (previous !== undefined) {
+      fs.chownSync(partial, process.geteuid?.() === 0 ? previous.uid : -1, previous.gid);
+      fs.chmodSync(partial, previous.mode & 0o777);
+    }
+  } catch {
+    // The file stays private if this user cannot give it the group, or its file system has no owners.
+  }
+  fs.renameSync(partial, path);
 }
 
 /** Gives the file its final name. Unlike a rename, a hard link fails if the name is taken. */
@@ -248,7 +266,9 @@ function rejectExisting(path: string): void {
 
 function taken(path: string, what: string): OmnikvError {
   return new OmnikvError('OMNIKV_IO', `${path} ${what}`, {
-    suggestions: ['Choose another name: a backup or an export never replaces anything.'],
+    suggestions: [
+      'Choose another name. To replace an earlier backup or export, give that command --overwrite.',
+    ],
   });
 }
 

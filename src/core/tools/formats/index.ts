@@ -15,4 +15,5 @@ export { FormatError, type KeyRecord } from './record.js';
 export { importError, stageImport, type StagedImport } from './stage-import.js';
 export { QUOTINGS } from './table-quoting.js';
 export { writeRdb } from './write-rdb.js';
+export { isExport } from './earlier-export.js';
 export { EXPORT_FORMATS, writeExport } from './write-records.js';

@@ -27,6 +27,7 @@ export {
 } from './replace-keys.js';
 export {
   countSavedKeys,
+  describeSavedFile,
   loadSavedKeys,
   replacedKeysIn,
   selectedKeysIn,

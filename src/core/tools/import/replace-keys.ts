@@ -24,8 +24,8 @@ type Change = 'add' | 'replace' | 'remove';
 /** What a replacement would change now. Clients may change that until the exchange. */
 export interface Preview {
   readonly keys: Readonly<Record<Change, KeyTally>>;
-  /** The keys that already equal those of the source. Unless the values were compared, they count in `replace`. */
-  readonly unchangedCount: number | undefined;
+  /** The keys that already equal those of the source. */
+  readonly unchangedCount: number;
   readonly libraries: Readonly<Record<Change, readonly OwnedLibrary[]>>;
   /** Set if the exchange may stop the clients for more than a second. */
   readonly pause?: PauseCause | undefined;
@@ -59,8 +59,6 @@ export interface ReplaceOptions<Saved> extends SaveOptions<Saved> {
   readonly formerCommands?: () => Promise<readonly string[]>;
   /** False if the source may hold other data in each run, as standard input does. */
   readonly isRepeatable: boolean;
-  /** Whether the preview tells the equal keys from the changed ones, for which it reads their values. */
-  readonly comparesValues?: boolean;
   readonly interruption: {
     readonly signal: AbortSignal;
     /** Returns undefined unless the signal has aborted. */
@@ -115,7 +113,7 @@ export async function previewReplacement(
   client: Pick<Client, 'send'>,
   data: ImportData,
   options: SendOptions,
-  { notedCount, comparesValues = true }: { notedCount?: number; comparesValues?: boolean } = {},
+  notedCount?: number,
 ): Promise<Preview> {
   const cluster = clusterExchange(client, options);
   const { extra: remove, exists } = await compareNames(cluster, data);
@@ -124,7 +122,6 @@ export async function previewReplacement(
   const libraries = await compareLibraries(cluster, data);
   const pause = await predictPause(client, data, { add, existing, remove }, options, notedCount);
   const preview = { keys: { add, replace: existing, remove }, libraries, pause };
-  if (!comparesValues) return { ...preview, unchangedCount: undefined };
   if (exists === undefined) return { ...preview, unchangedCount: 0 };
   const clock = await readLeaderClock(client, options);
   const { different } = await compareValues(cluster, data, clock, exists);
@@ -168,12 +165,7 @@ async function prepare<Saved>(
     () => replacements.stagedCount / Math.max(1, data.keyCount),
   );
   const preview = await step('comparing', () =>
-    previewReplacement(
-      replacements.persistentClient(signal),
-      data,
-      {},
-      { notedCount: replacements.notedCount, comparesValues: options.comparesValues === true },
-    ),
+    previewReplacement(replacements.persistentClient(signal), data, {}, replacements.notedCount),
   );
   if (!(await options.confirm(data, preview))) {
     throw new OmnikvError('OMNIKV_INTERRUPTED', 'the answer was not yes', {

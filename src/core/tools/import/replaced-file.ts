@@ -119,6 +119,15 @@ export async function countSavedKeys(
   id: string,
   key: EncryptionKey | undefined,
 ): Promise<number | undefined> {
+  const saved = await describeSavedFile(location, key);
+  return saved?.id === id ? saved.keyCount : undefined;
+}
+
+/** Returns undefined unless the location has the whole file of a replacement. */
+export async function describeSavedFile(
+  location: string,
+  key: EncryptionKey | undefined,
+): Promise<{ readonly id: string; readonly keyCount: number } | undefined> {
   const notes = new RedisData();
   let backup: OpenBackup | undefined;
   let keyCount = 0;
@@ -128,7 +137,8 @@ export async function countSavedKeys(
       keyCount += keyCountOf(part);
       if (part.kind === 'redisKeys' && part.db === SAVED_NOTES_DATABASE) loadRedisPart(notes, part);
     }
-    return recordOf(notes)?.id === id ? keyCount : undefined;
+    const record = recordOf(notes);
+    return record && { id: record.id, keyCount };
   } catch (error) {
     if (error instanceof OmnikvError) return undefined;
     throw error;

@@ -22,3 +22,4 @@ export {
   writeFileAt,
 } from './locations.js';
 export { serverEncryption, SSE_KINDS, SSE_VARIABLES } from './server-encryption.js';
+export { checkOverwrite, type FindObjection } from './overwrite.js';

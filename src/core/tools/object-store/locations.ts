@@ -111,8 +111,15 @@ export async function writeFileAt(
     return;
   }
   const { signal } = options;
-  const { store, name } = await openNewObject(location, signal);
-  await store.put(name, encrypted(compressedFor(name, chunks), key), { ifAbsent: true, signal });
+  const ifAbsent = options.overwrites !== true;
+  const { store, name } = await (ifAbsent ? openNewObject(location, signal) : openParent(location));
+  await store.put(name, encrypted(compressedFor(name, chunks), key), { ifAbsent, signal });
+}
+
+/** Some providers present a prefix as an empty object, so that counts as none. */
+export async function hasObjectAt(url: string): Promise<boolean> {
+  const { store, name } = await openParent(url);
+  return (await store.probe(name)) === 'found';
 }
 
 /** Throws unless a new file can be written at the location and read back, which rules out pipes. */

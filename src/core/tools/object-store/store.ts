@@ -80,7 +80,9 @@ export function failureOf(error: unknown): StoreFailure | undefined {
 
 export function alreadyExists(location: string): StoreError {
   return new StoreError('exists', `${location} already exists`, {
-    suggestions: ['Choose another name: a backup or an export never replaces anything.'],
+    suggestions: [
+      'Choose another name. To replace an earlier backup or export, give that command --overwrite.',
+    ],
   });
 }
 
