@@ -39,7 +39,12 @@ import {
   isNotTls,
   type TlsConnectHandlers,
 } from './tls/tls-connect.js';
-import { authenticate, forwardingProtocol, forwardingTarget } from './tls/tls-context.js';
+import {
+  authenticate,
+  forwardingProtocol,
+  forwardingTarget,
+  type CertificateProblem,
+} from './tls/tls-context.js';
 import { checkSocketPath } from './unix-address.js';
 
 export interface DialOptions {
@@ -77,7 +82,11 @@ export type DialFailure =
   /** Another cluster or another node answered. */
   | { readonly kind: 'wrongNode'; readonly detail: string }
   /** This end has no certificate, or does not accept that of the other end. */
-  | { readonly kind: 'certificate'; readonly detail: string; readonly isOtherCluster?: true }
+  | {
+      readonly kind: 'certificate';
+      readonly detail: string;
+      readonly problem?: CertificateProblem['problem'];
+    }
   | { readonly kind: 'otherMembership'; readonly detail: string }
   | { readonly kind: 'rejected'; readonly reason: RejectionReason; readonly detail: string }
   | { readonly kind: 'protocolError'; readonly detail: string };
@@ -187,9 +196,7 @@ function connectToNode(
       socket.end(() => socket.destroy());
       if (!('problem' in found))
         fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
-      else if (found.problem === 'otherCluster')
-        fail({ kind: 'certificate', detail: found.detail, isOtherCluster: true });
-      else fail({ kind: 'certificate', detail: found.detail });
+      else fail({ kind: 'certificate', detail: found.detail, problem: found.problem });
     },
     onFailed(error) {
       if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });
