@@ -44,7 +44,7 @@ const MODULES = {
   machine:   { imports: ['kv/operations'], types: ['kv'], node: ['util'] },
   platform:  { node: ['child_process', 'crypto', 'fs', 'net', 'os', 'path', 'perf_hooks', 'process', 'timers', 'v8', 'vm'] },
   wire:      { imports: ['kv/model', 'kv/operations', 'kv/redis/snapshot-(parts|fragments)'], types: ['kv', 'omnipaxos'] },
-  config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/node-file-system'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
+  config:    { imports: ['omnipaxos', PORTS, LINK_FAULT, DISK_FAULT, 'platform/node/(directory-links|node-file-system)'], types: ['kv/model'], node: ['path', 'zlib'], packages: ['@iarna/toml', 'zod'] },
   certificates: { imports: ['kv/model', 'platform/node/node-file-system', REPLACE_FILE, OWN_PROGRAMS, WITHOUT_EXECA], types: ['config', PORTS], node: ['crypto', 'fs', 'path', 'stream/consumers'], packages: ['@peculiar/x509', 'reflect-metadata'] },
   storage:   { imports: ['kv/model/format-constants', 'wire', BALLOT, PORTS, REPLACE_FILE], types: ['omnipaxos'], packages: ['zod'] },
   founding:  { imports: ['certificates', 'kv/model'], node: ['crypto'] },

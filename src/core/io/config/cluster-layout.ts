@@ -18,7 +18,7 @@ import { OmnikvError } from '../../base/errors.js';
 import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
 import type { FileSystem } from '../platform/ports/index.js';
 import { DISK_FOLDER } from '../../base/disk-folder.js';
-import { isLinkGone, type DirectoryLinks } from './directory-links.js';
+import { isLinkGone, type DirectoryLinks } from '../platform/node/directory-links.js';
 import { readSocketPointer } from './socket-pointer.js';
 
 export const FOLDERS = ['config', 'data', 'logs', 'run', 'tls'] as const;

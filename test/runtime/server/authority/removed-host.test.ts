@@ -14,6 +14,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { encodeAddressesFile } from '../../../../src/core/io/config/addresses-file.js';
 import { ClusterLayout } from '../../../../src/core/io/config/cluster-layout.js';
+import { readDirectoryLinks } from '../../../../src/core/io/platform/node/directory-links.js';
 import { silentLogger } from '../../../../src/core/io/platform/node/file-logger.js';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/io/platform/node/node-file-system.js';
 import { deleteKeysIfLast } from '../../../../src/core/runtime/server/authority/removed-host.js';
@@ -33,7 +34,8 @@ function host(...pids: number[]) {
   write('tls/ca.key', 'current');
   const layout = new ClusterLayout({ directory, fileSystem });
   const keepsKey = () => {
-    deleteKeysIfLast(layout, 2, silentLogger);
+    const links = readDirectoryLinks(directory);
+    deleteKeysIfLast(new ClusterLayout({ directory, fileSystem, links }), 2, silentLogger);
     return existsSync(path('tls/ca.key'));
   };
   return { path, write, keepsKey };

@@ -3,7 +3,10 @@
 import { once } from 'node:events';
 
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { readDirectoryLinks, type DirectoryLinks } from '../../../io/config/directory-links.js';
+import {
+  readDirectoryLinks,
+  type DirectoryLinks,
+} from '../../../io/platform/node/directory-links.js';
 import { failureFileOf } from '../../../io/config/run-file.js';
 import { machine } from '../../../io/platform/machine.js';
 import { FileLogger } from '../../../io/platform/node/file-logger.js';

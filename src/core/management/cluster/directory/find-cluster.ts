@@ -14,7 +14,10 @@ import { readCredentials } from '../../../io/certificates/credentials.js';
 import { parseClusterUrl } from '../../../base/cluster-url.js';
 import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
 import { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { readDirectoryLinks, type DirectoryLinks } from '../../../io/config/directory-links.js';
+import {
+  readDirectoryLinks,
+  type DirectoryLinks,
+} from '../../../io/platform/node/directory-links.js';
 import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
 import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
 import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';

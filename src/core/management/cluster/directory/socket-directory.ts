@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
 
 import { socketName } from '../../../io/config/cluster-layout.js';
-import { readDirectoryLinks } from '../../../io/config/directory-links.js';
+import { readDirectoryLinks } from '../../../io/platform/node/directory-links.js';
 import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_PID } from '../../../base/limits.js';

@@ -47,7 +47,8 @@ function deleteKeys(layout: ClusterLayout): string | undefined {
   const tls = join(layout.authorityKeyFile, '..');
   const read = (path: string) => readText(fileSystem, path);
   // A command deletes only what is its own (S15).
-  if ([tls, layout.authorityKeyFile].some((path) => lstatSync(path).isSymbolicLink()))
+  const isLink = (path: string): boolean => lstatSync(path).isSymbolicLink();
+  if (layout.links?.has('tls') === true || [tls, layout.authorityKeyFile].some(isLink))
     return 'it is behind a link, where another directory may use it';
   if (
     isAdoptedKey(read(layout.authorityKeyFile)!, readdirSync(tls), (name) => read(join(tls, name)))
