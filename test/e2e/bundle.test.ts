@@ -4,10 +4,10 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa, execaNode } from 'execa';
-import { build } from 'rolldown';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { ROOT } from '../style/sources.js';
+import { requireInstalled } from '../support/jest.js';
 
 const PROGRAM = `
 import { defineMachine, issueCredentials, OmniPaxosConfig, PersistentStorage, replicate } from 'omnikv';
@@ -34,19 +34,19 @@ async function main() {
 main();
 `;
 
+const ADVICE = [expect.stringContaining('--external:omnikv')];
 const LIBRARY = join(ROOT, 'dist/esm/index.js');
 
-/** Writes one CommonJS file, as `esbuild --bundle --platform=node` does. */
-async function likeEsbuild(cwd: string) {
-  await build({
-    cwd,
-    input: 'program.mjs',
+async function esbuild(cwd: string, format: 'cjs' | 'esm') {
+  await requireInstalled('esbuild').build({
+    absWorkingDir: cwd,
+    entryPoints: ['program.mjs'],
+    bundle: true,
     platform: 'node',
-    resolve: { alias: { omnikv: LIBRARY } },
-    // Unlike Rolldown, esbuild has no substitute for this value in CommonJS.
-    transform: { define: { 'import.meta.url': 'undefined' } },
-    logLevel: 'silent',
-    output: { format: 'cjs', file: 'dist/main.js', codeSplitting: false },
+    format,
+    alias: { omnikv: LIBRARY },
+    logLevel: 'error',
+    outfile: 'dist/main.js',
   });
 }
 
@@ -68,7 +68,8 @@ async function webpack(cwd: string) {
 }
 
 it.each([
-  ['esbuild', likeEsbuild, [expect.stringContaining('--external:omnikv')]],
+  ['esbuild in CommonJS', (cwd: string) => esbuild(cwd, 'cjs'), ADVICE],
+  ['esbuild in ESM', (cwd: string) => esbuild(cwd, 'esm'), ADVICE],
   // A bundle of webpack remembers where the package was, and finds it there.
   ['webpack', webpack, []],
 ])(
