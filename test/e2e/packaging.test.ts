@@ -71,7 +71,7 @@ function writeProjects(): void {
     // Neither Node's types nor the DOM's are available.
     const language = { strict: true, target: 'es2022', lib: ['es2022'], types: [] };
     // This skips only TypeScript's own declarations. Those of omnikv are checked.
-    const checks = { skipDefaultLibCheck: true };
+    const checks = { skipDefaultLibCheck: true, exactOptionalPropertyTypes: true };
     // TypeScript 6 deprecates `node10`, which projects on TypeScript 5 still use.
     const deprecations = { ignoreDeprecations: '6.0' };
     const output = { module, moduleResolution, outDir: moduleResolution };

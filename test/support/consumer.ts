@@ -46,6 +46,8 @@ async function keepLog(path: string): Promise<void> {
   log.append('kept');
   log.durable(await storage.flush());
   expect(log.getDecidedIdx(), 1);
+  // @ts-expect-error -- The published types have no internal members.
+  expect(typeof log.haltWith, 'function');
   await storage.close();
   const { suggestions } = await errorOf(PersistentStorage.open({ path: '/dev/null/log', codec }));
   expect(suggestions[0], 'Check the path: one of its parts is not a directory.');

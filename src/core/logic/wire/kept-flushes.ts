@@ -61,7 +61,7 @@ export interface Coverage {
   /** A full record omits flushes. It has omitted none from this index on. */
   readonly omittedIdx: number;
   /** The databases for which a lower index holds. 0.8.0 names none. */
-  readonly spared?: readonly { readonly db: number; readonly omittedIdx: number }[];
+  readonly spared?: readonly { readonly db: number; readonly omittedIdx: number }[] | undefined;
 }
 
 /** One node's answer to `keptFlushes`. All lists are in the order of the log. */
