@@ -86,8 +86,8 @@ it.each([
   [{ name: 'ada', note: undefined, list: [1, { b: null }] }, false],
 ])('servers notice whether their network alters the entry %o', async (entry, isAltered) => {
   const cluster = await Programs.three();
-  // The clone has lost the body's toJSON.
-  cluster.serialise = (message) => JSON.parse(JSON.stringify(structuredClone(message)));
+  cluster.serialise = (message) =>
+    JSON.parse(JSON.stringify({ ...message, body: { ...message.body, wireForms: undefined } }));
   cluster.leader!.server.append(entry);
   await cluster.settle(0);
   expect(warnings.some((text) => text.includes('entry differs'))).toBe(isAltered);

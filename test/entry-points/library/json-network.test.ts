@@ -80,6 +80,8 @@ it("a program's own replacer and reviver keep working, for bigints and for its c
 it.each([
   [{ body: { kind: 'encoded', text: '{' } }, 'body.text'],
   [{ body: { kind: 'encoded' } }, 'body.text'],
+  [{ body: { kind: 'proposalForward', entries: [1], wireForms: ['{'] } }, 'body.wireForms'],
+  [{ body: { kind: 'proposalForward', entries: [1], wireForms: [] } }, 'body.wireForms'],
   [{ body: { kind: 'decidedRequest', fromIdx: 0 }, header: { runId: -1 } }, 'header.runId'],
   [{ body: { kind: 'decidedRequest', fromIdx: 0 }, header: 'x' }, 'header'],
 ])('the malformed message %j changes nothing', (fields, path) => {

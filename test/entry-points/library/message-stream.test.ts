@@ -11,6 +11,7 @@ import {
   OmniPaxosConfig,
   type OmniPaxos,
 } from '../../../src/core/index.js';
+import { asSent } from '../../../src/core/entry-points/library/wire-form.js';
 import { peerMessage } from '../../logic/wire/arbitraries.js';
 
 interface KeyValue {
@@ -33,7 +34,7 @@ describe('encodeMessage and MessageReader', () => {
           for (let from = 0; from < stream.length; from += pieceBytes) {
             received.push(...reader.push(stream.subarray(from, from + pieceBytes)));
           }
-          expect(received).toEqual(messages);
+          expect(received.map(asSent)).toEqual(messages);
         },
       ),
     );

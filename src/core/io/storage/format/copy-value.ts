@@ -47,7 +47,7 @@ function withFlatPath(copyNested: Copy): Copy {
 }
 
 function copyUnshared<Entry>(entry: Entry): Entry {
-  const shared = findUncopied(entry, new Set(), isChangeable);
+  const shared = findUncopied(entry, new Set());
   if (shared === undefined) return copyValue(entry);
   const name = (shared as object).constructor.name;
   throw new OmnikvError(
@@ -61,11 +61,6 @@ function copyUnshared<Entry>(entry: Entry): Entry {
   );
 }
 
-/** Whether the value holds only what `copyValue` can copy, and no function or symbol. */
-export function isCopyable(value: unknown): boolean {
-  return findUncopied(value, new Set(), () => true) === undefined;
-}
-
 function isChangeable(value: unknown, seen = new Set<object>()): boolean {
   if (!isObject(value) || seen.has(value)) return false;
   seen.add(value);
@@ -76,21 +71,15 @@ function isChangeable(value: unknown, seen = new Set<object>()): boolean {
   return Object.values(value).some((field) => isChangeable(field, seen));
 }
 
-/** Returns the first function, symbol or instance in `value` that a copy would share, and that `matches`. */
-function findUncopied(
-  value: unknown,
-  seen: Set<object>,
-  matches: (found: unknown) => boolean,
-): unknown {
-  if (typeof value === 'function' || typeof value === 'symbol')
-    return matches(value) ? value : undefined;
+/** Returns the first changeable instance in `value` that a copy would share. */
+function findUncopied(value: unknown, seen: Set<object>): unknown {
   if (!isObject(value) || seen.has(value) || ArrayBuffer.isView(value)) return undefined;
   seen.add(value);
   const hasFields = Array.isArray(value) || isPlainData(value);
-  if (!hasFields && !isBuiltIn(value)) return matches(value) ? value : undefined;
+  if (!hasFields && !isBuiltIn(value)) return isChangeable(value) ? value : undefined;
   const isCollection = !hasFields && Symbol.iterator in value;
   for (const inner of isCollection ? (value as Iterable<unknown>) : Object.values(value)) {
-    const found = findUncopied(inner, seen, matches);
+    const found = findUncopied(inner, seen);
     if (found !== undefined) return found;
   }
   return undefined;
