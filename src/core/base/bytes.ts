@@ -3,6 +3,11 @@
 /** From this length on, a native comparison is faster: 0.1 µs instead of 1.6 µs for 1 KiB. */
 const NATIVE_FROM_BYTES = 64;
 
+/** Like `instanceof Uint8Array`, but also for the bytes of another realm, as under Jest. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array';
+}
+
 export function hasEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a === b) return true;
   if (a.length !== b.length) return false;

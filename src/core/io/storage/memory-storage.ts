@@ -10,6 +10,7 @@ import type {
   StorageBatch,
   StoredState,
 } from '../../logic/omnipaxos/model/storage-port.js';
+import { isBytes } from '../../base/bytes.js';
 import { utf8ByteLength } from '../../base/text.js';
 import { rejectUnknownOptions } from '../../base/unknown-options.js';
 import { copyUnsharedEntry, copyValue } from './format/copy-value.js';
@@ -36,7 +37,7 @@ const FIELD_OVERHEAD_BYTES = 8;
  * apply to this storage (R2).
  */
 function defaultSizeOf(entry: unknown): number {
-  if (entry instanceof Uint8Array) return entry.byteLength;
+  if (isBytes(entry)) return entry.byteLength;
   return ENTRY_OVERHEAD_BYTES + contentBytes(entry);
 }
 
@@ -63,7 +64,7 @@ function contentBytes(value: unknown, outer?: Set<unknown>): number {
 }
 
 /**
- * A log in memory, for tests and for programs that can afford to lose it.
+ * A log in memory, for tests and for programs that can afford to lose it. Each server needs its own.
  *
  * A server that returns under its old pid with an empty storage has forgotten its promises, so it stops
  * with OMNIKV_DATA_MISSING. Use `PersistentStorage` for servers that restart.

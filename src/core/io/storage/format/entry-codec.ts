@@ -5,6 +5,7 @@
  * returns an equal entry. Caches share the encoded bytes and decoded entries, so never modify them.
  */
 
+import { isBytes } from '../../../base/bytes.js';
 import { OmnikvError } from '../../../base/errors.js';
 import { MAX_DECODE_DEPTH } from '../../../base/limits.js';
 import { copyBytes } from './copy-value.js';
@@ -20,7 +21,7 @@ export interface EntryCodec<T> {
 /** The codec for entries that are already bytes. Makes no copy in either direction. */
 export const bytesCodec: EntryCodec<Uint8Array> = {
   encode(entry) {
-    if (entry instanceof Uint8Array) return entry;
+    if (isBytes(entry)) return entry;
     throw invalidEntry(`an entry must be a Uint8Array, not ${describe(entry)}`);
   },
   decode: (bytes) => bytes,
@@ -67,6 +68,13 @@ function tagNumber(value: number): Tagged {
   return Number.isFinite(value) ? value : tag('number', String(value));
 }
 
+/** Under Jest, the results of `structuredClone` and `fetch` have the `Object.prototype` of another realm. */
+function isPlainObject(value: object): boolean {
+  const prototype = Reflect.getPrototypeOf(value);
+  if (prototype === Object.prototype || prototype === null) return true;
+  return Reflect.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'isPrototypeOf');
+}
+
 function tagObject(value: object, depth: number): Tagged {
   if (depth > MAX_DECODE_DEPTH)
     throw invalidEntry(`an entry nests deeper than ${MAX_DECODE_DEPTH}`);
@@ -75,9 +83,7 @@ function tagObject(value: object, depth: number): Tagged {
     // Array.from fills holes with undefined; a hole would otherwise come back as null.
     return Array.from(items, (item) => toTagged(item, depth + 1));
   }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  const isPlain = prototype === Object.prototype || prototype === null;
-  if (!isPlain || Object.getOwnPropertySymbols(value).length > 0) {
+  if (!isPlainObject(value) || Object.getOwnPropertySymbols(value).length > 0) {
     throw invalidEntry(`the JSON codec takes plain objects, not ${describe(value)}`);
   }
   const pairs = Object.entries(value).map(([key, item]): [string, Tagged] => [

@@ -7,7 +7,7 @@
  * equality function to `build`.
  */
 
-import { hasEqualBytes } from '../../../base/bytes.js';
+import { hasEqualBytes, isBytes } from '../../../base/bytes.js';
 
 /** The pairs of objects already visited. This ends the recursion for cyclic entries. */
 type Visited = Map<object, Set<object>>;
@@ -19,9 +19,7 @@ export function areEntriesEqual(a: unknown, b: unknown): boolean {
 function areEqual(a: unknown, b: unknown, known: Visited | undefined): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
-  if (a instanceof Uint8Array || b instanceof Uint8Array) {
-    return a instanceof Uint8Array && b instanceof Uint8Array && hasEqualBytes(a, b);
-  }
+  if (isBytes(a) || isBytes(b)) return isBytes(a) && isBytes(b) && hasEqualBytes(a, b);
   if (Array.isArray(a) !== Array.isArray(b)) return false;
   const visited = known ?? new Map<object, Set<object>>();
   const partners = visited.get(a) ?? new Set();
