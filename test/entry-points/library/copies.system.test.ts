@@ -16,6 +16,7 @@ import {
   type Message,
   type Storage,
 } from '../../../src/core/index.js';
+import { asSent } from '../../../src/core/entry-points/library/wire-form.js';
 import { Servers } from './servers.js';
 
 const BALLOT = Object.freeze({ configurationId: 1, n: 1, priority: 0, pid: 1 });
@@ -266,7 +267,7 @@ it('a message stream survives a reused codec buffer and a reused read buffer', (
     scramble(chunk);
     return messages;
   });
-  expect(received).toEqual([message, message]);
+  expect(received.map(asSent)).toEqual([message, message]);
 });
 
 describe('entries in memory', () => {
