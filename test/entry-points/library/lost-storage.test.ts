@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Header } from '../../../src/core/entry-points/library/message-header.js';
-import * as library from '../../../src/core/index.js';
 import { CrashingStorage } from './crashing-storage.js';
 import { Network, THREE, UNGUARDED, withHeader } from './network.js';
 import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
