@@ -33,4 +33,5 @@ it.each<[ErrorId, ErrorId, number]>([
   await expect(joinCluster({ directory, invitation }, callNode)).rejects.toThrow('failed');
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   expect(names.filter((name) => name.endsWith('.key'))).toHaveLength(keyCount);
+  expect(names.includes('.gitignore')).toBe(keyCount > 0);
 });
