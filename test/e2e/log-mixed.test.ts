@@ -78,3 +78,19 @@ it.each<[string, Carrier, string | undefined, 'old' | 'new']>([
   expect([[...network.errors.values()], warnings]).toEqual([[], []]);
   for (const pid of [1, 2, 4, 5]) expect(network.logOf(pid)).toEqual(entries);
 });
+
+it.each(THREE)(
+  'an empty log of the previous release needs only a quorum after its upgrade, without server %i',
+  (stopped) => {
+    const network = Network.of(THREE, { library: old });
+    for (const pid of THREE) {
+      network.start(pid);
+      network.run();
+    }
+    network.running.clear();
+    const quorum = THREE.filter((pid) => pid !== stopped);
+    for (const pid of quorum) network.start(pid);
+    network.run().write(quorum[0]!, 'a').start(stopped, { library: old });
+    expect(network.run().logOf(stopped)).toEqual(['a']);
+  },
+);

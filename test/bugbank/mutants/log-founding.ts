@@ -10,6 +10,8 @@ import type { Load, Mutant } from '../mutant.js';
 import { loadSteps } from './load-steps.js';
 
 const FOUNDING = 'src/core/logic/omnipaxos/roles/founding.ts';
+const RESCUE = 'src/core/entry-points/library/rescue.ts';
+const NETWORK = 'test/entry-points/library/network.ts';
 const LIBRARY = { protocol: { library: {} } };
 const unseenBySimulator =
   'the simulator runs nodes, which have neither this founding nor this option';
@@ -31,6 +33,14 @@ async function founder(load: Load, accepting: readonly number[]) {
   for (const pid of accepting) node.receive(pid, { kind: 'accepted', ballot: n, acceptedIdx: 0 });
   const confirm = () => receiveFounded(node, 1, promise(n, { acceptedRound: n }));
   return { node, n, confirm, promise };
+}
+
+/** Two servers with one entry, and the option that lets server 1 go on alone. */
+async function pairWithRescue(load: Load) {
+  const { Network } = await load<typeof Networks>(NETWORK);
+  const network = Network.of([1, 2]).write(1, 'a');
+  const log = `${network.storages.get(1)!.logId!.slice(0, 8)}.c1`;
+  return { network, rescue: { log, survivors: [1] } };
 }
 
 export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
@@ -153,9 +163,7 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
     ],
     unseenBySimulator,
     async kill(load) {
-      const { Network, THREE } = await load<typeof Networks>(
-        'test/entry-points/library/network.ts',
-      );
+      const { Network, THREE } = await load<typeof Networks>(NETWORK);
       const network = new Network();
       const sent: Parameters<typeof network.carry>[0][] = [];
       network.carry = (message) => (sent.push(message), [message]);
@@ -177,17 +185,15 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
     takenFrom: 'Z27',
     edits: [
       {
-        file: 'src/core/entry-points/library/rescue.ts',
+        file: RESCUE,
         find: ' || identity !== identityOf(storage.logId)',
         replace: '',
       },
     ],
     unseenBySimulator,
     async kill(load) {
-      const { Network, THREE } = await load<typeof Networks>(
-        'test/entry-points/library/network.ts',
-      );
-      const { survivorsOf } = await load<typeof Rescue>('src/core/entry-points/library/rescue.ts');
+      const { Network, THREE } = await load<typeof Networks>(NETWORK);
+      const { survivorsOf } = await load<typeof Rescue>(RESCUE);
       const storage = Network.of(THREE).storages.get(1)!;
       assert.equal(survivorsOf({ log: '00000000.c1', survivors: [1] }, 1, storage), undefined);
     },
@@ -195,22 +201,44 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
   {
     id: 1918,
     title: 'a rescue that is left in the code acts on a later configuration',
-    takenFrom: 'etcd, whose --force-new-cluster acts at every start',
+    takenFrom: 'openziti #3850, which removed a recovery flag from the configuration file',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/narrowing.ts',
-        find: 'survivors?.configurationId !== configurationId',
-        replace: 'survivors === undefined',
+        file: RESCUE,
+        find: 'survivors.configurationId !== server.getConfiguration()?.configurationId',
+        replace: 'false',
       },
     ],
     unseenBySimulator,
-    unseenBySearch: 'the search has no rescue, which may lose decided entries',
     async kill(load) {
-      const { StepNode } = await loadSteps(load);
-      const library = { survivors: { configurationId: 1, pids: [2] } };
-      const isNarrowedIn = (configurationId: number) =>
-        new StepNode({ protocol: { configurationId, library } }).omniPaxos.isNarrowed;
-      assert.deepEqual([1, 2].map(isNarrowedIn), [true, false]);
+      const { network, rescue } = await pairWithRescue(load);
+      network.running.delete(2);
+      network.start(1, { members: [1, 2], rescue });
+      network.run().start(3, { members: [1], isJoining: true });
+      network
+        .run()
+        .at(1)
+        .reconfigure({ members: [1, 3] });
+      network.run().cut(1).run();
+      assert.deepEqual(network.running.get(1)?.getConfiguration()?.members, [1, 3]);
+    },
+  },
+  {
+    id: 1919,
+    title: 'a survivor removes a member that it has not listened for',
+    takenFrom: 'etcd #9177, on --force-new-cluster beside running members',
+    edits: [
+      {
+        file: RESCUE,
+        find: 'const LISTENING_TIMEOUTS = 5;',
+        replace: 'const LISTENING_TIMEOUTS = 0;',
+      },
+    ],
+    unseenBySimulator,
+    async kill(load) {
+      const { network, rescue } = await pairWithRescue(load);
+      network.cut(1).start(1, { members: [1, 2], rescue });
+      assert.equal(network.run(20).cut().run().errors.get(1)?.code, 'OMNIKV_NOT_ABANDONED');
     },
   },
 ];

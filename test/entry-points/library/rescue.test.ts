@@ -88,13 +88,43 @@ describe('the option that an emptied server prints is a way on (Z27)', () => {
     expect(network.run().write(1, 'b').logOf(1)).toEqual(['paid', 'b']);
   });
 
-  it('that stops rather than remove a member which still runs', () => {
-    const network = Network.of(THREE).write(1, 'a');
+  it('that asks for a second rescue if it completes a change of members which was under way', () => {
+    const members = [1, 2];
+    const network = Network.of(members);
+    network.at(1).tryBecomeLeader();
+    network.run().write(1, 'a').start(3, { members, isJoining: true });
+    network.run().cut(1).at(1).reconfigure({ members: THREE });
+    network.running.delete(3);
+    network.startEmpty(2, { members });
+    network.start(1, { members, rescue: printedBy(network.cut().run(), 2) });
+    network.run();
+    const [, log] = /repeat it with log: '(.*)'/.exec(warnings.join())!;
+    network.start(1, { members, rescue: { log: log!, survivors: [1] } });
+    expect(network.run().write(1, 'b').logOf(1)).toEqual(['a', 'b']);
+  });
+
+  it('that a survivor can start again after a restart around its stop sign', () => {
+    const start = { members: FIVE };
+    for (let ticks = 5 * TIMEOUT - 1; ticks < 5 * TIMEOUT + 12; ticks++) {
+      const network = Network.of(FIVE, start).write(1, 'a');
+      for (const pid of [4, 5]) network.running.delete(pid);
+      network.startEmpty(3, start);
+      const options = { ...start, rescue: { ...printedBy(network.run(), 3), survivors: [1, 2] } };
+      for (const pid of [1, 2]) network.start(pid, options);
+      network.run(ticks).start(1 + (ticks % 2), options);
+      expect(network.run().write(2, 'b').logOf(1)).toEqual(['a', 'b']);
+    }
+  });
+
+  it('that stops rather than remove a member which still runs, and keeps its entries', () => {
+    const network = Network.of(THREE).write(1, 'a').cut(1).run().write(2, 'paid');
     network.startEmpty(2);
     network.start(1, { rescue: { ...printedBy(network.run(), 2), survivors: [1] } });
-    expect(network.run().errors.get(1)).toMatchObject({ code: 'OMNIKV_NOT_ABANDONED' });
+    expect(network.run(TIMEOUT).cut().run().errors.get(1)).toMatchObject({
+      code: 'OMNIKV_NOT_ABANDONED',
+    });
     network.start(1);
-    expect(network.run().write(1, 'b').logOf(3)).toEqual(['a', 'b']);
+    expect(network.run().write(1, 'b').logOf(1)).toEqual(['a', 'paid', 'b']);
   });
 });
 
@@ -126,6 +156,19 @@ describe('the option rescue has no effect if it is left in the code (Z27)', () =
     expect(network.run().errors.get(2)).toMatchObject(LOST);
     expect(network.logOf(3)).not.toContain('stray');
     expect(network.cut().run().write(1, 'c').logOf(1)).toEqual(['a', 'b', 'c']);
+  });
+
+  it('on a member that was removed earlier', () => {
+    const network = Network.of(THREE).write(1, 'a');
+    network.at(1).tryBecomeLeader();
+    network
+      .run()
+      .at(1)
+      .reconfigure({ members: [1, 2] });
+    network.run().startEmpty(2);
+    network.start(3, { rescue: { ...printedBy(network.run(), 2), survivors: [3] } });
+    expect(membersOf(network.run(), 3)).toEqual([1, 2]);
+    expect(warnings).toContainEqual(expect.stringContaining('whose members are 1, 2'));
   });
 
   it('in a cluster that is created again', () => {

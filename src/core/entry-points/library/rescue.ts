@@ -11,8 +11,8 @@ import { isObject } from '../../base/json.js';
 import { rejectUnknownOptions } from '../../base/unknown-options.js';
 import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
 import { isPid } from '../../logic/omnipaxos/model/message-check.js';
-import type { Survivors } from '../../logic/omnipaxos/model/options.js';
 import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
+import { isSameSet } from '../../logic/omnipaxos/narrowing.js';
 import { isBlank } from '../../logic/omnipaxos/roles/founding.js';
 import { mistake } from './argument-checks.js';
 import { headerOf, type Header } from './message-header.js';
@@ -27,7 +27,15 @@ export interface RescueOptions {
   readonly survivors: readonly Pid[];
 }
 
-/** The survivors listen for the other members for this many election timeouts before they remove them. */
+interface Survivors {
+  readonly configurationId: number;
+  readonly pids: readonly Pid[];
+}
+
+/**
+ * A survivor listens for the other members for this many election timeouts. It is an ordinary member
+ * until then, because the first round that the survivors accept may already drop decided entries.
+ */
 const LISTENING_TIMEOUTS = 5;
 /** A rescue that takes this many election timeouts lacks a survivor. */
 const WARNING_TIMEOUTS = 20;
@@ -66,28 +74,55 @@ export class Rescue<T> {
   readonly #context: ServerContext<T>;
   readonly #survivors: Survivors | undefined;
   #ticks = 0;
+  #wasActive: boolean;
 
   constructor(context: ServerContext<T>, survivors: Survivors | undefined) {
     this.#context = context;
     this.#survivors = survivors;
+    this.#wasActive = this.isActive;
     if (!this.isActive) context.warn(this.#inactiveWarning());
   }
 
   get isActive(): boolean {
-    return this.#survivors !== undefined && this.#context.server.isNarrowed;
+    const { server } = this.#context;
+    const survivors = this.#survivors;
+    if (survivors === undefined) return false;
+    if (survivors.configurationId !== server.getConfiguration()?.configurationId) return false;
+    return server.narrowingObstacle(survivors.pids) === undefined;
   }
 
   #inactiveWarning(): string {
-    const { server, storage } = this.#context;
-    const own = { logId: storage.logId, configuration: server.getConfiguration() };
+    const { server } = this.#context;
+    const members = server.getConfiguration()?.members.join(', ') ?? 'unknown';
     const state = server.isBlank
       ? 'an empty storage'
-      : `the log '${logName(own)}' and the members ${own.configuration?.members.join(', ') ?? 'of a joiner'}`;
+      : `the log '${this.#logName}', whose members are ${members}`;
     return `the option rescue has no effect on this server, which has ${state}. Remove the option once the rescue is over`;
   }
 
   tick(): void {
-    if (!this.isActive) return;
+    const wasActive = this.#wasActive;
+    this.#wasActive = this.isActive;
+    if (this.#wasActive) this.#advance();
+    else if (wasActive) this.#finish();
+  }
+
+  /** A survivor's log may end in an earlier stop sign, which then ends the configuration instead. */
+  #finish(): void {
+    const { server, warn } = this.#context;
+    const members = server.getConfiguration()?.members ?? [];
+    if (isSameSet(members, this.#survivors!.pids)) return;
+    warn(
+      `an earlier change of members has ended the rescue, and the members are now ${members.join(', ')}. If they have no quorum, repeat it with log: '${this.#logName}'`,
+    );
+  }
+
+  get #logName(): string {
+    const { server, storage } = this.#context;
+    return logName({ logId: storage.logId, configuration: server.getConfiguration() });
+  }
+
+  #advance(): void {
     const { server, timeoutTicks, warn } = this.#context;
     const members = this.#survivors!.pids;
     this.#ticks += 1;
@@ -95,8 +130,9 @@ export class Rescue<T> {
       warn(
         `it serves nothing until all the survivors ${members.join(', ')} run with the same option rescue. To give up the rescue, remove the option from all of them`,
       );
-    if (this.#ticks < LISTENING_TIMEOUTS * timeoutTicks || server.status().role !== 'leader')
-      return;
+    if (this.#ticks < LISTENING_TIMEOUTS * timeoutTicks) return;
+    server.narrow(members, Infinity);
+    if (server.status().role !== 'leader') return;
     try {
       server.reconfigure({ members });
     } catch (error) {
@@ -109,14 +145,16 @@ export class Rescue<T> {
     const { from, body } = message;
     if (body.kind !== 'heartbeatRequest' || !this.isActive) return;
     const { server, pid, stopSigns } = this.#context;
+    const { configurationId, pids } = this.#survivors!;
     const hasStorage = body.decidedIdx > 0 || headerOf(message).logId !== undefined;
     const isMember = server.getConfiguration()?.members.includes(from) === true;
-    if (!hasStorage || !isMember || this.#survivors!.pids.includes(from)) return;
+    if (!hasStorage || !isMember || pids.includes(from)) return;
     // Another survivor may have decided the stop sign already, and would then need this one.
     const last = server.read(server.getAcceptedIdx() - 1);
     const next = last && stopSigns.of(last.entry)?.next;
-    const isUnderWay = next?.configurationId === this.#survivors!.configurationId + 1;
-    if (!isUnderWay || next.members.includes(from)) server.haltWith(memberIsAlive(pid, from));
+    const isUnderWay =
+      next?.configurationId === configurationId + 1 && isSameSet(next.members, pids);
+    if (!isUnderWay) server.haltWith(memberIsAlive(pid, from));
   }
 }
 

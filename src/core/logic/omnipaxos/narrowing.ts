@@ -8,12 +8,12 @@
  * run (M18). For the same reason, nothing about it is stored (M19).
  *
  * Two disjoint sets of survivors do not intersect, and no server can detect that the other set has
- * narrowed too. The caller must rule that out.
+ * narrowed too. The caller must rule that out. A rescue of the log library also accepts survivors that
+ * miss a quorum, and so may lose decided entries (Z27).
  */
 
-import { meetsEveryQuorum, type Configuration, type Membership } from '../../base/membership.js';
+import { meetsEveryQuorum, type Configuration } from '../../base/membership.js';
 import type { ConfigurationId, Pid } from './model/ballot.js';
-import type { Survivors } from './model/options.js';
 
 export class Narrowing {
   /** The last survivors that this server has accepted. It keeps them after the narrowing ends. */
@@ -35,6 +35,7 @@ export class Narrowing {
     pid: Pid,
     configuration: Configuration | undefined,
     survivors: readonly Pid[],
+    mayLoseEntries = false,
   ): string | undefined {
     if (configuration?.members.includes(pid) !== true) return 'it is not a member';
     const { configurationId, members } = configuration;
@@ -43,7 +44,7 @@ export class Narrowing {
       return `the survivors must be distinct members of ${members.join(', ')}, and include ${pid}`;
     }
     if (known.length === members.length) return 'no member would be abandoned';
-    if (!meetsEveryQuorum(known.length, configuration)) {
+    if (!mayLoseEntries && !meetsEveryQuorum(known.length, configuration)) {
       return `${known.length} of ${members.length} members may lack acknowledged writes`;
     }
     const earlier = this.#accepted?.id === configurationId ? this.#accepted.survivors : known;
@@ -61,16 +62,6 @@ export class Narrowing {
   tick(): boolean {
     return this.#leftTicks > 0 && --this.#leftTicks === 0;
   }
-}
-
-/** Returns the survivors of a rescue in ascending order, if they are members of this configuration (Z27). */
-export function rescuersOf(
-  { configurationId, members }: Membership,
-  survivors: Survivors | undefined,
-): readonly Pid[] | undefined {
-  if (survivors?.configurationId !== configurationId) return undefined;
-  const { pids } = survivors;
-  return pids.every((pid) => members.includes(pid)) ? pids.toSorted((a, b) => a - b) : undefined;
 }
 
 export function isSameSet(some: readonly Pid[], others: readonly Pid[]): boolean {
