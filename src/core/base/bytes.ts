@@ -5,7 +5,7 @@ const NATIVE_FROM_BYTES = 64;
 
 /** Like `instanceof Uint8Array`, but also for the bytes of another realm, as under Jest. */
 export function isBytes(value: unknown): value is Uint8Array {
-  return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === 'Uint8Array';
+  return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === 'Uint8Array';
 }
 
 export function hasEqualBytes(a: Uint8Array, b: Uint8Array): boolean {

@@ -56,7 +56,7 @@ const VALUES = {
   Date: { at: new Date(5) },
   collections: new Map([['lamp', new Set([2])]]),
   numbers: [Infinity, NaN, -0],
-  undefined: undefined,
+  nothing: undefined,
   fields: { note: undefined, $: 'Date', kind: 'encoded', wireForms: 1 },
   holes: Object.assign([], { 2: 'c' }),
   surrogates: { ['\ud800'.repeat(60)]: '\udc00'.repeat(300) },

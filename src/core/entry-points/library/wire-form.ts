@@ -123,7 +123,7 @@ function entriesOf(body: Body): readonly unknown[] | undefined {
 function formsOf(body: Body): readonly unknown[] | undefined {
   const forms = body.wireForms ?? undefined;
   if (forms === undefined) return undefined;
-  if (Array.isArray(forms) && forms.length === entriesOf(body)?.length) return forms;
+  if (Array.isArray(forms) && forms.length === entriesOf(body)?.length) return forms as unknown[];
   throw mistake('malformed message: body.wireForms');
 }
 
