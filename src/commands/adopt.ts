@@ -14,8 +14,12 @@ import { advice, startNodes } from '../core/base/advice/index.js';
 import { OmnikvError } from '../core/base/errors.js';
 import { retentionOf } from '../core/io/config/backup-config.js';
 import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
-import { adoptCluster, isBackupConfigured, isRemote } from '../core/management/cluster/index.js';
-import { hasQuorum } from '../core/management/cluster/with-credential.js';
+import {
+  adoptCluster,
+  hasQuorum,
+  isBackupConfigured,
+  isRemote,
+} from '../core/management/cluster/index.js';
 import { adoptArchive, describeDivergence, formatTime } from '../core/tools/archive/index.js';
 import { resolveLocation } from '../core/tools/object-store/index.js';
 
@@ -102,7 +106,9 @@ export default class Adopt extends ClusterCommand {
         mayGiveUp: flags.yes,
         timeoutMs: flags.timeout,
         signal: this.interruption.signal,
-        onEvent: (event) => void (event.kind === 'problem' && this.output.warn(event.message)),
+        onEvent: (event) => {
+          if (event.kind === 'problem') this.output.warn(event.message);
+        },
       }),
     ).finally(() => this.interruption.end());
     this.output.line(`${location} ${givenUp ? 'now' : 'already'} follows this cluster`);

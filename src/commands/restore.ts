@@ -98,7 +98,7 @@ export default class Restore extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Restore);
     checkDirectoryFlag(flags);
-    const network = networkOf(flags);
+    const shape = shapeOf(flags);
     checkSources(args.file, flags);
     // The directory may be the one that --force moves aside, so it is read first.
     const authority = savedAuthority(flags['keep-authority'], flags);
@@ -117,7 +117,6 @@ export default class Restore extends BaseCommand {
     const supervised = supervisorOf(layout.directory);
     this.output.findSupervised = () => supervised;
     const isAwaited = existsSync(layout.foundingFile);
-    const old = flags.force ? shapeIn(layout.directory) : {};
     const from = flags.from?.map(pathOf);
     const report = await this.step('restoring', async () => {
       const sources = { file: args.file, from, moment, key, skipsArchive: flags['skip-archive'] };
@@ -131,8 +130,7 @@ export default class Restore extends BaseCommand {
       const made = await restoreCluster({
         source,
         directory: layout.directory,
-        nodeCount: flags.nodes ?? old.nodeCount ?? DEFAULT_INIT_NODES,
-        network: network ?? old.network,
+        ...shape,
         hasRedis: flags.redis,
         mode: flags.force ? 'replace' : 'new',
         signal: this.interruption.signal,
@@ -250,6 +248,21 @@ function supervisorOf(directory: string) {
     // The directory holds no cluster yet, or the restore itself reports what is wrong with it.
     return installedUnitAudience(directory);
   }
+}
+
+/** Call this before the restore, which moves the old nodes' settings aside. */
+function shapeOf(
+  flags: Parameters<typeof networkOf>[0] & {
+    readonly dir?: string | undefined;
+    readonly force: boolean;
+    readonly nodes?: number | undefined;
+  },
+) {
+  const old = flags.force ? shapeIn(pathOf(flags.dir ?? '')) : {};
+  return {
+    nodeCount: flags.nodes ?? old.nodeCount ?? DEFAULT_INIT_NODES,
+    network: networkOf(flags) ?? old.network,
+  };
 }
 
 function pathOf(path: string): string {

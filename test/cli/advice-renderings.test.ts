@@ -135,7 +135,8 @@ describe.each(Object.keys(audiencesOf('')))('for the audience %s', (name) => {
       expect(of('import').map(({ args }) => Object.values(args))).toEqual([[value]]);
       expect(of('restore')).toMatchObject([
         { args: { file: value }, flags: { from: [value], 'key-file': value } },
-        { args: { file: value }, flags: { force: true } },
+        // Pods are restored by a procedure of the manual.
+        ...(audience.supervisor === 'kubernetes' ? [] : [{ args: { file: value } }]),
       ]);
       expect(of('rescue')).toHaveLength(1);
       for (const { flags } of parsed) {

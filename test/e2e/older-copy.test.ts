@@ -99,7 +99,7 @@ it('backup --follow waits and tells the nodes, and the backup goes on after eith
     const remedies = /^omnikv_archive_error.*lacks at least.*omnikv restore.*omnikv adopt/m;
     await until(async () => remedies.test(await cluster.ok('metrics')), 'a report');
     for (const command of ['status', 'why'])
-      expect((await cluster.run([command])).stdout).toMatch(/omnikv\s+adopt/);
+      expect(printedIn(await cluster.run([command]), /adopt/)).toEqual(['adopt', archive, '--yes']);
     expect(await cluster.ok('export', archive)).toContain(value);
   };
   await cluster.ok('start');

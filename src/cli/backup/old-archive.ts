@@ -8,8 +8,12 @@ import {
   savedReportsOf,
   type ArchiveRole,
 } from '../../core/management/cluster/archiver/archive-writer.js';
-import { findCluster, identifyCluster, reach } from '../../core/management/cluster/index.js';
-import { hasQuorum } from '../../core/management/cluster/with-credential.js';
+import {
+  findCluster,
+  hasQuorum,
+  identifyCluster,
+  reach,
+} from '../../core/management/cluster/index.js';
 import type { Output } from '../terminal/output.js';
 
 /** Call this before the restore. Resolves to undefined unless the directory has a readable cluster with a backup. */

@@ -8,7 +8,7 @@ import { findCluster, identifyCluster } from '../../core/management/cluster/inde
 
 export interface Shape {
   readonly nodeCount?: number;
-  /** That of the node with the lowest port. */
+  /** The addresses of the node with the lowest port. */
   readonly network?: NetworkConfig | undefined;
 }
 

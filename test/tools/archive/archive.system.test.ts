@@ -256,7 +256,7 @@ describe('the archiver', () => {
   it('warns, and fails the check, while the last history has no snapshot', async () => {
     const cluster = newWorld();
     await cluster.follow(() => cluster.put('k', '1'));
-    await cluster.follow(undefined, { cluster: newWorld().cluster });
+    await cluster.follow(undefined, { cluster: newWorld().cluster, onDivergence: () => undefined });
     for (const name of readdirSync(cluster.directory)) {
       if (name.startsWith('000002') && !name.includes('early'))
         rmSync(join(cluster.directory, name));
