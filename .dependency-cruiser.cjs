@@ -61,7 +61,7 @@ const MODULES = {
   admin:     { imports: ['client', 'config', 'kv/model', 'kv/execute/execute-authority', 'wire/(archive-summary|client-traffic|node-conditions)', 'platform/node/(node-random|scrypt)', 'redis-commands/batch', BALLOT, LINK_FAULT, DISK_FAULT, REAL_TIME], types: ['kv', 'wire'], node: ['crypto'] },
   cluster:   { imports: ['admin', 'certificates', 'client', 'config', 'founding', 'redis-commands/batch', 'platform', 'port-services', 'storage', 'transport/port', BALLOT], types: ['kv', 'wire'], node: ANY, packages: ['execa', 'minimatch', 'proper-lockfile', 'zod'] },
   api:       { imports: ['client', 'cluster/directory', NODE_VERSION] },
-  replicate: { imports: ['backup/machine-source', 'embedded', 'files/output'], types: ['machine'] },
+  replicate: { imports: ['backup/machine-source', 'embedded', 'files/output', 'machine'] },
   files:     { imports: ['cluster/directory/cluster-home', 'platform'], node: ANY, packages: ['execa'] },
   'object-store': { imports: ['files', 'platform'], node: ANY, packages: ['@aws-sdk/client-s3', '@aws-sdk/credential-provider-node', '@smithy/core', 'age-encryption', 'agent-base', 'debug', 'http-proxy-agent', 'https-proxy-agent'] },
   'redis-transfer': { imports: ['client/(client|large-batches)', 'redis-commands/batch', 'redis-commands/execution/redis-overlay', 'redis-commands/model/cluster-slots', 'files', 'kv/model', 'kv/redis', 'rdb'], types: ['client', 'job-queues', 'redis-commands'], node: ['net', 'timers', 'tls'] },
