@@ -55,10 +55,11 @@ export function survivorsOf(
   if (rescue === undefined) return undefined;
   if (!isObject(rescue)) throw mistake('rescue must be an object with log and survivors');
   rejectUnknownOptions('rescue', rescue, ['log', 'survivors']);
-  const { identity, configurationId } = LOG_NAME.exec(String(rescue.log))?.groups ?? {};
+  const { identity, configurationId } = LOG_NAME.exec(rescue.log)?.groups ?? {};
   if (identity === undefined)
     throw mistake('rescue.log must be the value that a server with an empty storage prints');
-  const pids: readonly Pid[] = Array.isArray(rescue.survivors) ? [...rescue.survivors] : [];
+  const isList: boolean = Array.isArray(rescue.survivors);
+  const pids = isList ? [...rescue.survivors] : [];
   if (pids.length === 0 || !pids.every(isPid) || new Set(pids).size < pids.length)
     throw mistake('rescue.survivors must be a list of distinct pids');
   if (storage.setLogId === undefined)
