@@ -355,6 +355,10 @@ export const SURVIVORS: Readonly<Record<string, Readonly<Record<string, Reason>>
   },
   'replicated-log.markDurable: position <= #durablePosition': { 'false <': LOOPS },
   'replicated-log.stopSignBefore: idx > #compactedIdx': { 'true >=': THROWS },
+  'replicated-log.reportFetchedRound: compareBallots(round, #acceptedRound) > 0': {
+    'true >=': safe('More calls of appendNotify get an unknown outcome.'),
+    false: outOfReach('Only appendNotify reads this report, and the search never calls it.'),
+  },
   'replicated-log.raiseRounds: compareBallots(round, #decidedRound) > 0': {
     true: safe('The round that comes with a longer decided log is high enough for all of it.'),
     '>=': REWRITES,
