@@ -16,7 +16,10 @@ export interface ApplyContext {
   readonly wallMs: number;
 }
 
-/** A deterministic state machine, which `replicate` runs and `simulate` tests. */
+/** A class of errors, whatever its constructor takes. */
+export type ErrorClass = abstract new (...parameters: never) => Error;
+
+/** A state machine, which `replicate` runs and `simulate` tests. */
 export interface Machine<State extends object, Command, Result, Saved = unknown> {
   /**
    * Identifies the machine in its log, such as `bank/1`. Data and nodes with another name are

@@ -37,7 +37,7 @@ import { readCommandReply, writeCommandReply } from '../kv/operations/reply-code
 import { readKey, VALUE_KIND, writeKey, writeEncodedValue } from '../kv/model/value-codec.js';
 import { accessStateField } from '../kv/model/access.js';
 import {
-  HIGHEST_LEVEL,
+  EFFECTS_LEVEL,
   LARGE_DATA_LEVEL,
   LEVEL_9,
   OPERATOR_LEVEL,
@@ -63,7 +63,7 @@ export const CHUNK_HEADER_BYTES = 32;
 const optionalConfiguration = optional(configuration);
 const optionalAccess = optional(accessStateField);
 const coordination = record<Coordination>({
-  level: uintUpTo(HIGHEST_LEVEL, 'feature level'),
+  level: uintUpTo(EFFECTS_LEVEL, 'feature level'),
   nowMs: uint,
   wallMs: uint,
   quotaBytes: {
@@ -94,6 +94,7 @@ const RECOVERY_VERSION = 6;
 const OPERATOR_VERSION = 7;
 const TABLE_SWAP_VERSION = 8;
 const LEVEL_9_VERSION = 9;
+const EFFECTS_VERSION = 10;
 const CLUSTER_ID_BYTES = 16;
 const BODY_CRC_AT = 24;
 const HEADER_CRC_AT = 28;
@@ -369,6 +370,7 @@ function writeBody(
 
 function versionOf(head: SnapshotHead): number {
   const level = head.coordination?.level ?? 0;
+  if (level >= EFFECTS_LEVEL) return EFFECTS_VERSION;
   if (level >= LEVEL_9) return LEVEL_9_VERSION;
   if (level >= TABLE_SWAP_LEVEL) return TABLE_SWAP_VERSION;
   if (level >= OPERATOR_LEVEL) return OPERATOR_VERSION;
@@ -421,7 +423,7 @@ function readHead(reader: ByteReader): SnapshotHead {
   const magic = reader.fixedBytes(MAGIC.length);
   if (hexOf(magic) !== hexOf(MAGIC)) throw new DecodeFailure('not a snapshot: wrong magic number');
   const version = reader.uint();
-  if (version < BASE_VERSION || version > LEVEL_9_VERSION) {
+  if (version < BASE_VERSION || version > EFFECTS_VERSION) {
     throw notKnown(`version ${version} of snapshots`);
   }
   return {

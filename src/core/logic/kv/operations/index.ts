@@ -66,7 +66,7 @@ interface ReplyKinds {
   release: ReleaseReply;
   setQuota: SetQuotaReply;
   access: AccessReply;
-  apply: 'applied' | 'threw';
+  apply: 'applied' | 'threw' | 'threwValue';
   enroll: 'enrolled';
   redis: 'redisResults';
 }

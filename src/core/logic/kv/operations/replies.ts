@@ -96,6 +96,8 @@ export type OperationReply =
   | { readonly kind: 'applied'; readonly result: string }
   /** The machine threw, and its state is unchanged. */
   | { readonly kind: 'threw'; readonly message: string }
+  /** Like `threw`, from feature level 10 on. `thrown` is the encoded description of what `apply` threw. */
+  | { readonly kind: 'threwValue'; readonly message: string; readonly thrown: string }
   /** `isAccepted` is false if another data directory has the node's id. */
   | { readonly kind: 'enrolled'; readonly isAccepted: boolean }
   /** The answer to a batch of Redis commands, which only a gateway interprets. */
@@ -177,6 +179,8 @@ export function operationReplyBytes(reply: OperationReply): number {
       return utf8ByteLength(reply.result);
     case 'threw':
       return utf8ByteLength(reply.message);
+    case 'threwValue':
+      return utf8ByteLength(reply.message) + utf8ByteLength(reply.thrown);
     case 'redisResults':
       return reply.results.length;
     case 'renewed':

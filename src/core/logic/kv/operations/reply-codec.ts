@@ -263,6 +263,18 @@ export const operationReply = union<OperationReply>(
       write: (writer, { message }) => machineMessageField.write(writer, message),
       read: (reader) => ({ kind: 'threw', message: machineMessageField.read(reader) }),
     },
+    threwValue: {
+      code: 63,
+      write: (writer, { message, thrown }) => {
+        machineMessageField.write(writer, message);
+        machineDataField.write(writer, thrown);
+      },
+      read: (reader) => ({
+        kind: 'threwValue',
+        message: machineMessageField.read(reader),
+        thrown: machineDataField.read(reader),
+      }),
+    },
     enrolled: {
       code: 62,
       write: (writer, { isAccepted }) => writer.bool(isAccepted),
