@@ -5,10 +5,12 @@
  * Objects are wrapped when the query reaches them, so the cost does not depend on the state's size.
  * Frozen objects and instances with private data are not wrapped, and neither is what they contain:
  * a proxy cannot replace the properties of a frozen object, or reach private fields.
- * Dates and byte arrays are copied, so changing them neither throws nor affects the state.
+ * Dates, typed arrays and Temporal's values are copied, so a change neither throws nor affects the state.
+ * The stored state of feature level 10 has no frozen object and no instance, so none of it is exposed.
  */
 
 import { classOf } from './data-codec.js';
+import { LEAVES } from './leaves.js';
 
 type Collection = Map<unknown, unknown> & Set<unknown>;
 
@@ -79,7 +81,8 @@ class Views {
   }
 
   #create(value: object): object {
-    switch (classOf(value)) {
+    const name = classOf(value);
+    switch (name) {
       case 'Object':
       case 'Dictionary':
       case 'Array':
@@ -87,6 +90,7 @@ class Views {
         return new Proxy(value, {
           ...NO_WRITES,
           get: (_, key) => this.of(Reflect.get(value, key)),
+          getOwnPropertyDescriptor: this.#describe,
         });
       case 'Map':
       case 'Set':
@@ -94,20 +98,22 @@ class Views {
           ...NO_WRITES,
           get: (_, key) => this.#memberOf(value as Collection, key),
         });
-      case 'Date':
-        return new Date((value as Date).getTime());
-      case 'Buffer':
-        return Buffer.from(value as Uint8Array);
-      case 'Uint8Array':
-        return new Uint8Array(value as Uint8Array);
       default:
+        if (LEAVES.get(name)?.is(value) === true) return LEAVES.get(name)!.copy(value);
         if (Object.isFrozen(value) || hasPrivateData(Reflect.getPrototypeOf(value))) return value;
         return new Proxy(value, {
           ...NO_WRITES,
           get: (_, key, view) => this.#fieldOf(value, key, view),
+          getOwnPropertyDescriptor: this.#describe,
         });
     }
   }
+
+  readonly #describe = (object: object, key: PropertyKey): PropertyDescriptor | undefined => {
+    const property = Reflect.getOwnPropertyDescriptor(object, key);
+    if (property?.writable === true) property.value = this.of(property.value);
+    return property;
+  };
 
   /** A getter runs on the view, and a proxy must return a fixed property unchanged. */
   #fieldOf(instance: object, key: PropertyKey, view: unknown): unknown {
@@ -138,8 +144,10 @@ class Views {
           }
         };
       default:
-        // The remaining methods, such as `Set.union`, return something new.
-        return member.bind(collection);
+        if (key in Object.prototype) return member;
+        // The remaining methods, such as `Set.union`, return elements or pass them to their argument.
+        return (...given: unknown[]): unknown =>
+          member.apply(new Set(this.#each(collection, false)), given);
     }
   }
 
