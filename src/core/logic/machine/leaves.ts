@@ -62,9 +62,9 @@ export function bytesOf(view: object): Buffer {
 }
 
 /** Each array gets its own memory, because Node's pool would expose one Buffer through another. */
-function typedArray(wrap: (memory: ArrayBuffer) => object): Leaf {
+function typedArray(tag: string, wrap: (memory: ArrayBuffer) => object): Leaf {
   return {
-    is: types.isTypedArray,
+    is: (view) => types.isTypedArray(view) && view[Symbol.toStringTag] === tag,
     textOf: (view) => bytesOf(view).toString('base64'),
     parse: (text) => wrap(new Uint8Array(Buffer.from(text, 'base64')).buffer),
     copy: (view) => wrap(new Uint8Array(bytesOf(view)).buffer),
@@ -109,10 +109,10 @@ function isoDateOf(text: string): { year: number; month: number; day: number; ca
 /** The leaves by the name of their class. Parsing depends on no rules of time zones or calendars. */
 export const LEAVES: ReadonlyMap<string, Leaf> = new Map([
   ['Date', DATE],
-  ['Buffer', typedArray((memory) => Buffer.from(memory))],
+  ['Buffer', typedArray('Uint8Array', (memory) => Buffer.from(memory))],
   ...TYPED_ARRAYS.map((name): [string, Leaf] => [
     name,
-    typedArray((memory) => new (Reflect.get(globalThis, name) as Construct)(memory)),
+    typedArray(name, (memory) => new (Reflect.get(globalThis, name) as Construct)(memory)),
   ]),
   temporal('Instant'),
   temporal('PlainDate'),

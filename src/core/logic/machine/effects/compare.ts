@@ -18,6 +18,7 @@ export interface Comparer {
 
 /** The position of these keys in an object does not depend on when they were added. */
 const INTEGER_KEY = /^(?:0|[1-9]\d{0,8})$/;
+const BLOCK_BYTES = 8_192;
 
 /**
  * Compares an object, a collection or an array with holes. Keys keep their order, so all keys from the
@@ -78,19 +79,25 @@ export function compareKeys(
   comparer.edit('set', place, pairs);
 }
 
-/** Keeps the runs of elements that are still in their order, and splices the others in. */
+/**
+ * Keeps the runs of elements that are still in their order, and splices the others in. With the `views`
+ * of the stored elements, no draft needs to be looked up.
+ */
 export function compareElements(
   comparer: Comparer,
   items: readonly unknown[],
   place: Place,
   old: Place | undefined,
+  views: readonly unknown[] | undefined,
 ): void {
   const stored = (old?.stored ?? []) as readonly unknown[];
   const splices: Splice[] = [];
   let positions: Map<unknown, number> | undefined;
   let [next, firstNew] = [0, 0];
   const matches = (at: number, oldAt: number): boolean =>
-    at < items.length && oldAt < stored.length && isAlike(comparer, items[at], stored[oldAt]);
+    at < items.length &&
+    oldAt < stored.length &&
+    (views ? Object.is(items[at], views[oldAt]) : isAlike(comparer, items[at], stored[oldAt]));
   const spliceUntil = (at: number, oldAt: number): void => {
     if (at === firstNew && oldAt === next) return;
     const added = items.slice(firstNew, at).map((item, offset) => {
@@ -113,13 +120,25 @@ export function compareElements(
   };
   for (let at = 0; at < items.length && next < stored.length; at++) {
     const oldAt = positionOf(at);
-    if (oldAt < 0 || !comparer.keeps(items[at], stored[oldAt], old!, oldAt)) continue;
+    if (oldAt < 0) continue;
+    if (!comparer.hasDrafts && !comparer.keeps(items[at], stored[oldAt], old!, oldAt)) continue;
     spliceUntil(at, oldAt);
     next = oldAt + 1;
     firstNew = at + 1;
   }
   spliceUntil(items.length, stored.length);
   comparer.edit('splice', place, splices);
+}
+
+/** Compares bytes of equal length. Each block that differs gives one range. */
+export function* changedRanges(bytes: Buffer, stored: Buffer): Generator<[number, number]> {
+  for (let start = 0; start < bytes.length; start += BLOCK_BYTES) {
+    let [from, to] = [start, Math.min(start + BLOCK_BYTES, bytes.length)];
+    if (bytes.compare(stored, from, to, from, to) === 0) continue;
+    while (bytes[from] === stored[from]) from++;
+    while (bytes[to - 1] === stored[to - 1]) to--;
+    yield [from, to];
+  }
 }
 
 /** A guess at whether an element is a stored one. A wrong guess only makes the patch longer. */

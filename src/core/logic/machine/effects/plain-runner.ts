@@ -34,7 +34,10 @@ export class PlainRunner {
     if (copy === undefined || copy.isSpoiled || !copy.beginAudit()) return;
     const patch = attempt(() => copy.toPatch());
     if (patch !== NO_CHANGE) copy.trustsMethods = this.#trustsMethods = false;
-    if (patch === undefined || successes.length === 0) return copy.undo();
+    if (patch === undefined || successes.length === 0) {
+      copy.undo();
+      return;
+    }
     this.#commit(copy, patch);
     if (patch === NO_CHANGE) return;
     // Any of the commands may have written, and none must be answered before its write is visible.

@@ -22,8 +22,8 @@ export class SavedRunner {
   readonly #budget = new ComparisonBudget();
   #instance: object | undefined;
   /** The commands that have succeeded on the instance, but are not in the stored state yet. */
-  #pending: Pending[] = [];
-  #recentCalls: Call[] = [];
+  readonly #pending: Pending[] = [];
+  readonly #recentCalls: Call[] = [];
 
   constructor(release: Release, stored: StoredState) {
     this.#release = release;
@@ -33,7 +33,9 @@ export class SavedRunner {
   run(call: Call, outcome: Outcome): void {
     const kind = this.#budget.kindOf(call.command);
     if (kind.rejection === undefined) {
-      const isCompared = this.#budget.take(kind, this.#stored.length, call.context.nowMs);
+      const isCompared =
+        this.#release.machine.isChecked !== false &&
+        this.#budget.take(kind, this.#stored.length, call.context.nowMs);
       if (isCompared) this.settle();
       if (!isCompared || this.#instance === undefined) this.#enqueue(call, outcome);
       else if (!this.#runCompared(call, outcome)) kind.rejection = NOT_SAVED;

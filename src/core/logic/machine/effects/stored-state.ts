@@ -20,6 +20,8 @@ export class StoredState {
   /** The length of the patches since the state was measured, and a guess at what they have added. */
   #patchLength = 0;
   #growth = 0;
+  /** A guess is too high if a removed row refers to what stays, and would then be so again. */
+  #trustsGuesses = true;
 
   constructor(original?: StoredState) {
     this.holder = original === undefined ? {} : deepCopy(original.holder, 'stored');
@@ -41,8 +43,12 @@ export class StoredState {
     const steps = applyPatch(this.holder, patch, this.#weigh);
     this.#patchLength += patch.length;
     // A measurement takes time in proportion to the state, so it waits for as much change.
-    if (this.#patchLength > this.length / 2 || this.#growth < -this.length / 4)
-      this.#setLength(measure(this.holder));
+    const isDue = this.#patchLength > this.length / 2;
+    if (isDue || (this.#trustsGuesses && this.#growth < -this.length / 4)) {
+      const length = measure(this.holder);
+      this.#trustsGuesses = isDue || length < this.length * 0.9;
+      this.#setLength(length);
+    }
     return steps;
   }
 

@@ -11,38 +11,34 @@ type Method = (this: unknown, ...given: unknown[]) => unknown;
 type Shortcut = (draft: Draft, native: Method, given: unknown[]) => unknown;
 
 export function proxyOf(draft: Draft): object {
-  return new Proxy(draft.target, new Traps(draft));
+  const traps = (draft.traps = new Traps(draft));
+  if (draft.kind === 'Array') traps.watchReads();
+  return new Proxy(draft.target, traps as ProxyHandler<object>);
 }
 
-class Traps implements ProxyHandler<object> {
-  readonly #draft: Draft;
+class Traps {
+  /** A row of primitives has no child to report, and is read much faster without this trap. */
+  get: typeof getTrap | undefined;
+  constructor(readonly draft: Draft) {}
 
-  constructor(draft: Draft) {
-    this.#draft = draft;
-  }
-
-  get(target: object, key: string | symbol): unknown {
-    const value = (target as Fields)[key as string];
-    if (typeof value === 'object') this.#draft.owner.reach(value, this.#draft, key);
-    else if (typeof value === 'function' && this.#draft.kind === 'Array')
-      return ARRAY_METHODS.get(value) ?? value;
-    return value;
+  watchReads(): void {
+    this.get = getTrap;
   }
 
   getOwnPropertyDescriptor(target: object, key: string | symbol): PropertyDescriptor | undefined {
     const property = Reflect.getOwnPropertyDescriptor(target, key);
-    this.#draft.owner.reach(property?.value, this.#draft, key);
+    this.draft.owner.reach(property?.value, this.draft, key);
     return property;
   }
 
   set(target: object, key: string | symbol, value: unknown, receiver: unknown): boolean {
-    const draft = this.#draft;
+    const draft = this.draft;
     const isOrdinary =
       receiver === draft.view &&
       typeof key === 'string' &&
       key !== '__proto__' &&
-      draft.changes?.isWhole !== true;
-    // Without a trap's help, an assignment ends in `defineProperty`.
+      draft.changes?.isReshaped !== true;
+    // With the proxy as its receiver, an assignment calls a setter or the trap `defineProperty`.
     if (!isOrdinary) return Reflect.set(target, key, value, receiver);
     if (Array.isArray(target)) return setInArray(draft, target, key, value);
     if (!Reflect.set(target, key, value)) return false;
@@ -53,8 +49,8 @@ class Traps implements ProxyHandler<object> {
   deleteProperty(target: object, key: string | symbol): boolean {
     if (!Object.hasOwn(target, key)) return true;
     if (!Reflect.deleteProperty(target, key)) return false;
-    if (Array.isArray(target)) this.#draft.noteAnything();
-    else this.#draft.noteDelete(key);
+    if (Array.isArray(target)) this.draft.noteAnything();
+    else this.draft.noteDelete(key);
     return true;
   }
 
@@ -74,8 +70,16 @@ class Traps implements ProxyHandler<object> {
   }
 
   #noteUnlessFrozen(target: object): void {
-    if (lockOf(target) !== 'frozen') this.#draft.noteAnything();
+    if (lockOf(target) !== 'frozen') this.draft.noteReshaping();
   }
+}
+
+function getTrap(this: Traps, target: object, key: string | symbol): unknown {
+  const value = (target as Fields)[key as string];
+  if (typeof value === 'object') this.draft.owner.reach(value, this.draft, key);
+  else if (typeof value === 'function' && this.draft.kind === 'Array')
+    return ARRAY_METHODS.get(value) ?? value;
+  return value;
 }
 
 function setInArray(draft: Draft, array: unknown[], key: string, value: unknown): boolean {
@@ -88,9 +92,13 @@ function setInArray(draft: Draft, array: unknown[], key: string, value: unknown)
     return true;
   }
   const isShortened = key === 'length' && Number.isInteger(value) && (value as number) <= length;
-  if (isShortened && (value as number) >= 0 && Object.isExtensible(array))
-    draft.noteSplice(value as number, array.slice(value as number), []);
-  else draft.noteAnything();
+  if (isShortened && (value as number) >= 0 && Object.isExtensible(array)) {
+    const removed = array.slice(value as number);
+    if (!Reflect.set(array, key, value)) return false;
+    draft.noteSplice(value as number, removed, []);
+    return true;
+  }
+  draft.noteReshaping();
   return Reflect.set(array, key, value);
 }
 
@@ -129,7 +137,7 @@ const reduce: Shortcut = (draft, native, given) => {
 const reorder: Shortcut = (draft, native, given) => {
   if (draft.hasRealChild || !Object.isExtensible(draft.target))
     return native.apply(draft.view, given);
-  draft.noteAnything();
+  draft.noteReorder();
   native.apply(draft.target, given);
   return draft.view;
 };
@@ -145,8 +153,9 @@ function spliceWith(
     const [start, count, added] = range;
     const removed = array.slice(start, start + count);
     removed.forEach((item, offset) => draft.owner.reach(item, draft, start + offset));
+    const result = native.apply(array, given);
     draft.noteSplice(start, removed, added);
-    return native.apply(array, given);
+    return result;
   };
 }
 

@@ -7,7 +7,7 @@ import { bytesOf } from '../../leaves.js';
 import { childOf, hasKey, isCollection, isObject, locks, put, remove } from '../data.js';
 import type { Collection } from '../data.js';
 import type { PatchWriter } from '../patch-writer.js';
-import { splice } from '../patch.js';
+import { applyEdit, splice, type Edit, type Splice, type Step } from '../patch.js';
 import { Place } from '../place.js';
 
 /** What a draft needs of its working copy. */
@@ -32,6 +32,10 @@ interface Changes {
   readonly splices: { start: number; removed: unknown[]; added: unknown[] }[];
   /** Set if the record is incomplete, so that the whole content must be compared. */
   isWhole: boolean;
+  /** The earlier elements of an array that must be compared with them, because it was reordered. */
+  before?: unknown[];
+  /** Set if a proxy's target may have got what data lacks, such as a getter or another prototype. */
+  isReshaped?: true;
 }
 
 /** An array is compared as a whole after this many splices, plus one for every 8 elements. */
@@ -56,6 +60,8 @@ export class Draft {
   /** The number of the target's own keys, for a real object other than a typed array. */
   ownKeyCount = 0;
   isSparse = false;
+  /** The handler of the view, if that is a proxy. */
+  traps: { watchReads(): void } | undefined;
 
   constructor(
     readonly owner: DraftOwner,
@@ -72,6 +78,10 @@ export class Draft {
     return this.view === this.target;
   }
 
+  get needsComparison(): boolean {
+    return this.changes!.isWhole || this.changes!.before !== undefined;
+  }
+
   noteSet(key: unknown): void {
     this.#record().written.add(key);
   }
@@ -82,16 +92,32 @@ export class Draft {
     if (hasKey(this.stored, this.owner.toStored(key))) deleted.add(key);
   }
 
+  /** Called after the splice. */
   noteSplice(start: number, removed: unknown[], added: unknown[]): void {
     if (removed.length === 0 && added.length === 0) return;
-    const changes = this.#record();
+    const { splices } = this.#record();
+    if (this.needsComparison) return;
+    splices.push({ start, removed, added });
     const limit = MAX_SPLICES + (this.stored as unknown[]).length / 8;
-    if (this.isSparse || changes.splices.length > limit) changes.isWhole = true;
-    if (!changes.isWhole) changes.splices.push({ start, removed, added });
+    if (splices.length > limit || this.isSparse) this.noteReorder();
+  }
+
+  /** Called before the elements are reordered. */
+  noteReorder(): void {
+    const changes = this.#record();
+    changes.isWhole ||= this.isSparse;
+    if (this.needsComparison) return;
+    changes.before = (this.target as unknown[]).slice();
+    this.#rewindSplices(changes.before);
   }
 
   noteAnything(): void {
     this.#record().isWhole = true;
+  }
+
+  noteReshaping(): void {
+    this.noteAnything();
+    this.changes!.isReshaped = true;
   }
 
   /** Whether a real object still has the prototype, the own keys and the lock that it began with. */
@@ -141,17 +167,31 @@ export class Draft {
 
   /** Takes back the recorded changes, except for deletions and new values of stored keys. */
   rewind(): void {
-    const { written, splices } = this.changes!;
-    for (const { start, removed, added } of splices.toReversed())
-      splice(this.target as unknown[], start, added.length, removed);
-    for (const key of written) if (this.#isAppended(key)) remove(this.target, key);
+    this.#rewindSplices(this.target as unknown[]);
+    for (const key of this.changes!.written) if (this.#isAppended(key)) remove(this.target, key);
+  }
+
+  /** Repeats an edit of the stored object on the target, which was rewound unless it was compared. */
+  follow(edit: Edit, decode: Step['decode']): void {
+    if (this.changes!.isWhole) return;
+    const toView = (value: unknown): unknown => this.owner.toView(decode(value), this);
+    if (this.changes!.before !== undefined) {
+      let shift = 0;
+      for (const [start, count, items] of edit.slice(2) as Splice[]) {
+        splice(this.target as unknown[], start + shift, items.length, items.map(toView));
+        shift += items.length - count;
+      }
+      return;
+    }
+    applyEdit(this.target, edit, toView);
+    if (this.shadow !== undefined) applyEdit(this.shadow, edit, toView);
   }
 
   /** Takes back the recorded changes. Returns false if the target must be filled again instead. */
   undo(): boolean {
-    const { written, deleted, isWhole } = this.changes!;
+    const { written, deleted } = this.changes!;
     // A deleted key cannot be put back at its position.
-    if (isWhole || deleted.size > 0) return false;
+    if (this.needsComparison || deleted.size > 0) return false;
     this.rewind();
     for (const key of written) {
       if (this.#isAppended(key)) continue;
@@ -176,6 +216,11 @@ export class Draft {
       splices: [],
       isWhole: false,
     });
+  }
+
+  #rewindSplices(array: unknown[]): void {
+    for (const { start, removed, added } of this.changes!.splices.toReversed())
+      splice(array, start, added.length, removed);
   }
 
   #isAppended(key: unknown): boolean {

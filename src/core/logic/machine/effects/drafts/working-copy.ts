@@ -14,14 +14,14 @@ import { proxyOf } from './draft-proxy.js';
 import { Draft, draftsByView, type DraftOwner } from './draft.js';
 import { Locator } from './locator.js';
 import { PatchWriter } from '../patch-writer.js';
-import { applyEdit, type Holder, type Step } from '../patch.js';
+import type { Holder, Step } from '../patch.js';
 
 /** A collection up to this size is compared after each command that reaches it. */
 const MAX_COMPARED_SIZE = 32;
 /** A batch may audit this many entries of each collection, so a larger one waits for several batches. */
 const AUDITED_ENTRIES_PER_BATCH = 32_768;
 /** The audit of a real child costs about as much as that of this many entries. */
-const REAL_CHILD_COST = 16;
+const REAL_CHILD_COST = 64;
 
 export class WorkingCopy implements DraftOwner {
   /** Set after a change that cannot be taken back, such as `Object.freeze`. The copy is then unusable. */
@@ -33,9 +33,11 @@ export class WorkingCopy implements DraftOwner {
   /** The new drafts, whose targets still have stored objects as children. */
   readonly #unfilled: Draft[] = [];
   #commandNumber = 0;
+  /** The number of the last command that was an audit. */
+  #auditNumber = -1;
   #used: Draft[] = [];
   readonly #iterated = new Set<Draft>();
-  /** The recording collections that this batch has used, and the audits that each has yet to skip. */
+  /** The recording collections that were used since their audit, and the batches that each must still wait. */
   readonly #unaudited = new Set<Draft>();
   readonly #auditDelays = new WeakMap<Draft, number>();
 
@@ -82,11 +84,9 @@ export class WorkingCopy implements DraftOwner {
   toView(stored: unknown, parent: Draft, key?: unknown): unknown {
     if (!isObject(stored)) return stored;
     const draft = this.#drafts.get(stored) ?? this.#add(stored);
-    // An object's property is often a second reference, and so a worse hint than the present one.
-    if (draft.parent === undefined || parent.kind !== 'Object') {
-      draft.parent = parent;
-      draft.key = key;
-    }
+    draft.parent = parent;
+    draft.key = key;
+    parent.traps?.watchReads();
     parent.hasRealChild ||= draft.isReal;
     return draft.view;
   }
@@ -101,12 +101,16 @@ export class WorkingCopy implements DraftOwner {
         return draft && locator.placeOf(draft);
       },
       contentOf,
+      viewsOf: (stored) => {
+        const { changes, target } = this.#drafts.get(stored)!;
+        return changes === undefined ? (target as unknown[]) : changes.before;
+      },
     });
     for (const draft of this.#findChanged()) {
       const place = locator.placeOf(draft);
       // No patch can follow a change outside the state, so `commit` must fill that draft again.
       if (place === undefined) draft.noteAnything();
-      else if (draft.changes!.isWhole) writer.compare(contentOf(draft.view), place);
+      else if (draft.needsComparison) writer.compare(contentOf(draft.view), place);
       else draft.write(writer, place);
     }
     return writer.finish();
@@ -118,15 +122,9 @@ export class WorkingCopy implements DraftOwner {
    */
   commit(steps: readonly Step[]): void {
     this.#end(() => {
-      const { edits = [], objects = [], decode } = steps[0] ?? {};
-      const recorded = edits.filter((edit) => {
-        return this.#drafts.get(objects[edit[1]]!)?.changes?.isWhole === false;
-      });
-      for (const edit of recorded) {
-        const draft = this.#drafts.get(objects[edit[1]]!)!;
-        const toView = (value: unknown): unknown => this.toView(decode!(value), draft);
-        applyEdit(draft.target, edit, toView);
-        if (draft.shadow !== undefined) applyEdit(draft.shadow, edit, toView);
+      for (const { edits, objects, decode } of steps) {
+        const drafts = edits.map((edit) => this.#drafts.get(objects[edit[1]]!));
+        edits.forEach((edit, at) => drafts[at]?.follow(edit, decode));
       }
       for (const draft of this.#used) if (draft.changes?.isWhole === true) this.#refill(draft);
     });
@@ -134,7 +132,7 @@ export class WorkingCopy implements DraftOwner {
 
   /** Prepares for `commit`. It must run before the stored state changes. */
   rewind(): void {
-    for (const draft of this.#used) if (draft.changes?.isWhole === false) draft.rewind();
+    for (const draft of this.#used) if (draft.changes && !draft.needsComparison) draft.rewind();
   }
 
   undo(): void {
@@ -149,10 +147,11 @@ export class WorkingCopy implements DraftOwner {
    */
   beginAudit(): boolean {
     const due = [...this.#unaudited].filter((draft) => this.#isAuditDue(draft));
-    this.#unaudited.clear();
+    for (const draft of due) this.#unaudited.delete(draft);
     const differing = due.filter(differsFromShadow);
     if (differing.length === 0 && !due.some((draft) => draft.hasRealChild)) return false;
     this.begin();
+    this.#auditNumber = this.#commandNumber;
     for (const draft of due) this.reachChildren(draft);
     for (const draft of differing) draft.noteAnything();
     return true;
@@ -178,7 +177,7 @@ export class WorkingCopy implements DraftOwner {
     for (const draft of this.#used) {
       if (!draft.isReal) continue;
       const isRecording = draft.shadow !== undefined && this.trustsMethods;
-      if (isRecording) this.#unaudited.add(draft);
+      if (isRecording && this.#commandNumber !== this.#auditNumber) this.#unaudited.add(draft);
       if (draft.hasRealChild && (!isRecording || this.#iterated.has(draft))) {
         for (const [key, child] of (draft.stored as Collection).entries()) {
           if (isObject(key)) this.enter(this.#drafts.get(key)!);
@@ -238,7 +237,7 @@ export class WorkingCopy implements DraftOwner {
     else {
       if (!Object.isExtensible(target) || classOf(target) !== kind)
         throw new TypeError('the target cannot be filled again');
-      if (draft.changes!.isWhole) new LossCheck().inspect(target, kind);
+      if (draft.changes!.isReshaped) new LossCheck().inspect(target, kind);
       copyProperties(stored, target);
       draft.isSparse = Array.isArray(stored) && hasHoles(stored);
     }
@@ -255,9 +254,12 @@ function contentOf(value: object): object {
 
 function copyProperties(source: object, target: object): void {
   if (Array.isArray(target)) {
+    const items = source as unknown[];
     target.length = 0;
-    (source as unknown[]).forEach((item, at) => (target[at] = item));
-    target.length = (source as unknown[]).length;
+    target.length = items.length;
+    // The length of an array with holes may be billions.
+    if (hasHoles(items)) Object.assign(target, items);
+    else for (let at = 0; at < items.length; at++) target[at] = items[at];
     return;
   }
   for (const key of Object.keys(target)) remove(target, key);
