@@ -355,9 +355,14 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       '`submit` rejects, and nothing changes',
     ],
     [
-      'Levels of nesting',
+      'Levels of nesting in a command, a result or the value of a query',
       `${count(limits.MAX_MACHINE_DATA_DEPTH)}`,
       'The value is rejected, like any value that is not data',
+    ],
+    [
+      'The fields of an error that `apply` throws',
+      `${count(limits.MAX_THROWN_LENGTH)} characters`,
+      'Its `cause` lacks the fields that do not fit',
     ],
     [
       'The encoded state',
@@ -365,14 +370,14 @@ export const USER_LIMITS: Readonly<Record<string, Table>> = {
       'The node warns and goes on. Encoding the state blocks the event loop for longer as it grows',
     ],
     [
-      'A state that the leader compares after a repeated command',
+      'A state with `save` that the leader compares with a restored copy',
       `Below ${size(limits.MAX_COMPARED_STATE_BYTES)}`,
-      'The leader compares only the results',
+      'The command runs only once',
     ],
     [
       'Such comparisons',
       `The first ${count(limits.FIRST_COMPARED_COMMANDS)} commands of each kind, and then ${size(limits.COMPARED_STATE_BYTES_PER_SECOND)} of state a second`,
-      'The leader compares only the results',
+      'The command runs only once',
     ],
   ],
   'the-cluster': [

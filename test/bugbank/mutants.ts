@@ -39,6 +39,7 @@ import { LARGE_COMMAND_MUTANTS } from './mutants/large-commands.js';
 import { LOG_FOUNDING_MUTANTS } from './mutants/log-founding.js';
 import { FUNCTION_MUTANTS } from './mutants/functions.js';
 import { FULL_STORE_MUTANTS } from './mutants/full-store.js';
+import { MACHINE_EFFECT_MUTANTS } from './mutants/machine-effects.js';
 import { MACHINE_MUTANTS } from './mutants/machine.js';
 import { MEMBER_MUTANTS } from './mutants/members.js';
 import { LONG_COMMAND_MUTANTS } from './mutants/long-commands.js';
@@ -90,6 +91,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...IMPORT_MUTANTS,
   ...USER_MACHINE_MUTANTS,
   ...OUTCOME_MUTANTS,
+  ...MACHINE_EFFECT_MUTANTS,
   ...REDIS_MUTANTS,
   ...LONG_COMMAND_MUTANTS,
   ...GATEWAY_MUTANTS,

@@ -11,9 +11,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
 import { ROOT } from '../style/sources.js';
-import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { LOAD_PAUSE_MS, until } from '../support/until.js';
 
 const IDS = [1, 2, 3];
@@ -57,6 +56,12 @@ class Program {
   }
 }
 
+/** A random release stores a fraction with each number, which no replay could compute again. */
+interface Release {
+  readonly isRandom?: boolean;
+  readonly isForgetful?: boolean;
+}
+
 class Cluster {
   readonly directory = mkdtempSync(join(tmpdir(), 'omnikv-embedded-upgrade-'));
   readonly programs = new Map<number, Program>();
@@ -81,8 +86,8 @@ class Cluster {
     });
   }
 
-  start(id: number, library: string, isForgetful = false): Program {
-    const settings = { kind: this.kind, id, library, isForgetful };
+  start(id: number, library: string, release: Release = {}): Program {
+    const settings = { kind: this.kind, id, library, ...release };
     const program = new Program(this.directory, settings, (text) => this.#warnings.push(text));
     this.programs.set(id, program);
     return program;
@@ -95,8 +100,8 @@ class Cluster {
 
   async write(id: number, paddingBytes = 0): Promise<void> {
     const [number, program] = [this.#count++, this.programs.get(id)!];
-    await program.call('write', number, paddingBytes);
-    this.#acknowledged.push({ number, program });
+    const stored = await program.call<number>('write', number, paddingBytes);
+    this.#acknowledged.push({ number: stored, program });
   }
 
   /** Waits until each running process has acknowledged a write that begins after this call. */
@@ -111,12 +116,12 @@ class Cluster {
   }
 
   /** Restarts the processes one at a time. The two others serve meanwhile. */
-  async roll(library: string): Promise<void> {
+  async roll(library: string, release?: Release): Promise<void> {
     for (const id of IDS) {
       if (this.kind === 'machine' && id !== 2) await this.programs.get(id)!.call('close');
       await this.stop(id);
       await this.serves();
-      this.start(id, library);
+      this.start(id, library, release);
       await this.serves();
     }
     await this.verify();
@@ -136,7 +141,7 @@ class Cluster {
         acknowledged.filter((number) => !present.has(number)),
         'lost',
       ).toEqual([]);
-      expect(list.length - present.size, 'repeated').toBe(0);
+      expect(list.length - new Set(list.map(Math.floor)).size, 'repeated').toBe(0);
       expect(list.slice(0, length), 'reordered').toEqual(lists[0]!.slice(0, length));
     }
   }
@@ -145,7 +150,7 @@ class Cluster {
 /** The check must notice a process that loses the first number of its snapshot. */
 async function expectControlToFail(cluster: Cluster): Promise<void> {
   await cluster.stop(3);
-  cluster.start(3, current, true);
+  cluster.start(3, current, { isForgetful: true });
   await expect(cluster.verify()).rejects.toThrow(/^(lost|reordered)/);
 }
 
@@ -177,7 +182,7 @@ it(
 );
 
 it(
-  'nodes of replicate lose and repeat no command, and can roll back until the level is raised',
+  'nodes of replicate lose and repeat no command, can roll back until the level is raised, and then deploy any release',
   { timeout: TIMEOUT_MS },
   async () => {
     const cluster = new Cluster('machine');
@@ -206,14 +211,12 @@ it(
     await cluster.programs.get(3)!.call('close');
     await cluster.stop(3);
     const earlier = cluster.start(3, released);
-    if (HIGHEST_LEVEL > SUPPORTED_LEVEL) {
-      await expect(earlier.call('numbers')).rejects.toThrow(
-        new RegExp(`^OMNIKV_UNSUPPORTED_FORMAT: .*feature level ${HIGHEST_LEVEL}`),
-      );
-    } else await cluster.verify();
+    await expect(earlier.call('numbers')).rejects.toThrow(/^OMNIKV_UNSUPPORTED_FORMAT: .*\b10\b/);
     await cluster.stop(3);
     cluster.start(3, current);
     await cluster.verify();
+    await cluster.roll(current, { isRandom: true });
+    await cluster.roll(current);
     await expectControlToFail(cluster);
   },
 );

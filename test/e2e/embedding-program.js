@@ -6,7 +6,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 
-const { kind, id, library, isForgetful } = JSON.parse(process.argv[2]);
+const { kind, id, library, isForgetful, isRandom } = JSON.parse(process.argv[2]);
 const omnikv = await import(library);
 const IDS = [1, 2, 3];
 const socketOf = (pid) => `${pid}.sock`;
@@ -16,10 +16,11 @@ const restored = (numbers) => (isForgetful ? numbers.slice(1) : numbers);
 async function startMachine() {
   const machine = omnikv.defineMachine({
     name: 'numbers/1',
-    // The library's own checks would stop the control before the test's check sees it.
-    ...(isForgetful && { isChecked: false }),
     initial: () => ({ numbers: [] }),
-    apply: (state, { number }) => state.numbers.push(number),
+    apply({ numbers }, { number }) {
+      numbers.push(isRandom ? number + Math.random() / 2 : number);
+      return numbers.at(-1);
+    },
     save: (state) => state.numbers,
     restore: (numbers) => ({ numbers: restored(numbers) }),
   });
@@ -58,7 +59,7 @@ async function startLog() {
     for (const item of server.takeDecided()) {
       if (item.kind !== 'entry') continue;
       numbers.push(item.entry);
-      waiting.get(item.entry)?.();
+      waiting.get(item.entry)?.(item.entry);
     }
   }, 10);
   return {

@@ -7,10 +7,9 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import * as current from '../../src/core/index.js';
 import { silentLogger as logger } from '../../src/core/io/platform/node/file-logger.js';
-import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
 import type { AnyMachine } from '../../src/core/logic/machine/machine.js';
 import { bankWith } from '../runtime/replica/verification-scenarios.js';
-import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
 import { until } from '../support/until.js';
 
 type Library = typeof current;
@@ -23,7 +22,7 @@ beforeAll(async () => {
   released = await import(join(await releasedBuild(SUPPORTED_COMMIT), 'dist/esm/index.js'));
 }, 600_000);
 
-it('no check stops a correct machine in any mix of releases, and other code stops', async () => {
+it('no check stops a correct machine in any mix of releases, and other code stops only until the upgrade is finished', async () => {
   const root = mkdtempSync(join(tmpdir(), 'omnikv-machine-upgrade-'));
   const nodes = new Map<number, Node>();
   onTestFinished(async () => {
@@ -62,17 +61,22 @@ it('no check stops a correct machine in any mix of releases, and other code stop
   await passSnapshot();
   await roll(released);
   await start(1, current);
-  const finishing = nodes.get(1)!.finishUpgrade();
-  if (HIGHEST_LEVEL > SUPPORTED_LEVEL)
-    await expect(finishing).rejects.toMatchObject({ code: 'OMNIKV_UPGRADE_PENDING' });
-  else await finishing;
+  await expect(nodes.get(1)!.finishUpgrade()).rejects.toMatchObject({
+    code: 'OMNIKV_UPGRADE_PENDING',
+  });
   await roll(current);
-  await nodes.get(1)!.finishUpgrade();
-  await roll(current);
-
   await expect(start(3, current, bankWith(5))).rejects.toMatchObject({
     code: 'OMNIKV_COMMAND_DIVERGED',
   });
+  await start(3, current);
+
+  await nodes.get(1)!.finishUpgrade();
+  for (const id of IDS) {
+    await nodes.get(id)!.read(() => 0);
+    await start(id, current, bankWith(5));
+  }
+  expect(await nodes.get(1)!.submit({ amount: 1 })).toBe((balance -= 6));
+  await expect(start(3, released)).rejects.toMatchObject({ code: 'OMNIKV_UNSUPPORTED_FORMAT' });
   await start(3, current);
   for (const node of nodes.values())
     expect(await node.read((state) => state)).toMatchObject({ balance });

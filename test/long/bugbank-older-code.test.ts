@@ -1,10 +1,12 @@
-/** The seeds of a user's machine with older code notice the mutants that only they can reach. */
+/** The seeds of a user's machine with older code or several releases notice the mutants that only they can reach. */
 
 import { expect, it } from 'vitest';
 
 import { loaderOf } from '../bugbank/loader.js';
+import { MACHINE_EFFECT_MUTANTS, NEEDS_RELEASES } from '../bugbank/mutants/machine-effects.js';
 import { NEEDS_OLDER_CODE, OUTCOME_MUTANTS } from '../bugbank/mutants/outcomes.js';
 import type * as OlderCode from '../tools/simulator/older-code.js';
+import type * as Releases from '../tools/simulator/releases.js';
 
 const MAX_SEEDS = 200;
 const mutants = OUTCOME_MUTANTS.filter((each) => each.unseenBySimulator === NEEDS_OLDER_CODE);
@@ -17,3 +19,16 @@ it.each(mutants)('a seed notices mutant $id: $title', { timeout: 600_000 }, asyn
     violation = runWithOlderCode(seed).violation;
   expect(violation).toBeDefined();
 });
+
+it.each(MACHINE_EFFECT_MUTANTS.filter((each) => each.unseenBySimulator === NEEDS_RELEASES))(
+  'a seed with releases notices mutant $id: $title',
+  { timeout: 600_000 },
+  async ({ id }) => {
+    const load = loaderOf(`?mutant=${id}`);
+    const { runReleases } = await load<typeof Releases>('test/tools/simulator/releases.ts');
+    let violation: string | undefined;
+    for (let seed = 1; seed <= MAX_SEEDS && violation === undefined; seed++)
+      violation = runReleases(seed).violation;
+    expect(violation).toBeDefined();
+  },
+);

@@ -77,18 +77,18 @@ const registry = {
   OMNIKV_INVALID_MACHINE: {
     exit: EXIT.usage,
     meaning:
-      'A state machine for replicate() is defined wrongly, or its state cannot be saved. A node that meets this stops, and its log stays intact.',
+      'A state machine for replicate() is defined wrongly, or cannot restore its state. Before finishUpgrade(), a state that cannot be saved stops a node, whose log stays intact.',
     next: 'Correct the machine and start the nodes again. A state with class instances needs save and restore.',
   },
   OMNIKV_COMMAND_FAILED: {
     exit: EXIT.failed,
-    meaning: 'The apply function of a replicated state machine threw. The command changed nothing.',
-    next: 'Correct the command or the machine. For a failure that is expected, return a result instead of throwing.',
+    meaning: 'The apply function of a replicated state machine threw, and the cause is a copy of that error. Without a cause, omnikv could not store the effect. The command changed nothing.',
+    next: 'Correct the command or the machine.',
   },
   OMNIKV_COMMAND_DIVERGED: {
     exit: EXIT.failed,
     meaning:
-      'A replicated state machine threw on this node for a command that the cluster has accepted, or had another result or state than the leader. The node has stopped, and its data is intact.',
+      'Before finishUpgrade(), a replicated state machine threw on this node for a command that the cluster has accepted, or had another result or state than the leader. The node has stopped, and its data is intact.',
     next: 'Start the node again with code that gives the command its recorded effect. Do not delete its directory.',
   },
   OMNIKV_WRONG_MACHINE: {
@@ -545,7 +545,7 @@ const registry = {
   OMNIKV_HISTORY_GONE: {
     exit: EXIT.notFound,
     meaning:
-      'No node has the changes since that index any more, or the index belongs to another cluster. In the log library, the entries were trimmed or compacted.',
+      'No node has the changes since that index any more, or the index belongs to another cluster. In the log library or the feed of replicate(), the entries were trimmed or compacted.',
     next: advice`Start again from the current state, with ${omnikv`watch PREFIX --state`}.`,
     inProgram: 'Read the current state again. watch({ isFromState: true }) does that by itself.',
   },

@@ -8,7 +8,7 @@ import type { Load, Mutant } from '../mutant.js';
 const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
 const RECORDER = 'src/core/runtime/replica/outcomes/outcome-recorder.ts';
 const PROBE = 'src/core/logic/machine/write-probe.ts';
-const APPLICATION = 'src/core/logic/machine/machine-application.ts';
+const RUNNER = 'src/core/logic/machine/command-runner.ts';
 
 /** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
 export const NEEDS_OLDER_CODE = "it takes the seeds of a user's machine with older code";
@@ -59,7 +59,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     id: 231,
     title: 'a node on which a recorded success throws goes on without the command',
     takenFrom: 'hashicorp/raft#307',
-    edits: [{ file: APPLICATION, find: '#state.runSucceeded(', replace: '#state.run(' }],
+    edits: [{ file: RUNNER, find: '#state.runSucceeded(', replace: '#state.run(' }],
     unseenBySimulator: NEEDS_OLDER_CODE,
     kill: scenario('olderFollowerStops'),
   },
@@ -69,7 +69,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F6',
     edits: [
       {
-        file: APPLICATION,
+        file: RUNNER,
         find: "if (recorded !== undefined) return { kind: 'threw', message: recorded.message };",
         replace: '',
       },
@@ -89,7 +89,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     id: 234,
     title: 'a dry run keeps the changes of a command that threw',
     takenFrom: 'rule F2',
-    edits: [{ file: APPLICATION, find: '    this.#state.rollBack();\n', replace: '' }],
+    edits: [{ file: RUNNER, find: '    this.#state.rollBack();\n', replace: '' }],
     unseenBySimulator: NEEDS_OLDER_CODE,
     kill: scenario('failuresLeaveNoTrace'),
   },

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type * as Rule from '../../../src/core/runtime/embedded/admission-rule.js';
 import type * as Confirm from '../../../src/core/runtime/embedded/confirm-cluster.js';
 import type * as Contact from '../../../src/core/runtime/embedded/node-contact.js';
-import type * as Check from '../../../src/core/tools/simulator/invariants/machine-check.js';
+import type * as Check from '../../tools/simulator/command-check.js';
 import type { Mutant } from '../mutant.js';
 
 export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
@@ -22,9 +22,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     ],
     unseenBySimulator: 'the hunt runs only the store; with a machine, invariant 31 notices it',
     async kill(load) {
-      const { MachineCheck } = await load<typeof Check>(
-        'src/core/tools/simulator/invariants/machine-check.ts',
-      );
+      const { CommandCheck } = await load<typeof Check>('test/tools/simulator/command-check.ts');
       const machine = {
         name: 'half/1',
         initial: () => ({ count: 0 }),
@@ -33,7 +31,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
           throw new Error('half done');
         },
       };
-      const replica = new MachineCheck(machine).newStateMachine('node 1');
+      const replica = new CommandCheck(machine).newStateMachine('node 1');
       replica.apply(0, {
         kind: 'configure',
         sessionLimit: 1,

@@ -45,13 +45,13 @@ describe('a state from a snapshot', () => {
 
   it('gains the new fields, also for a dry run, but none that apply has deleted', () => {
     const application = loaded(next, remove(new MachineApplication(old), 'lock'));
-    expect(application.state.current).toEqual({ orders: 1, refunds: [] });
-    expect(application.dryRun().state.current).toEqual({ orders: 1, refunds: [] });
+    expect(application.current).toEqual({ orders: 1, refunds: [] });
+    expect(application.dryRun().current).toEqual({ orders: 1, refunds: [] });
   });
 
   it('does not regain a deleted new field after a return to the old code', () => {
     const application = remove(loaded(next, new MachineApplication(old)), 'refunds');
-    expect(loaded(next, loaded(old, application)).state.current).toEqual({ orders: 1, lock: 2 });
+    expect(loaded(next, loaded(old, application)).current).toEqual({ orders: 1, lock: 2 });
   });
 
   it('is the same whether it has met the new fields in one release or in two', () => {
@@ -66,19 +66,19 @@ describe('a state from a snapshot', () => {
       { orders: 0, total: 0, note: '' },
       { save: (each) => each, restore },
     );
-    const { current } = loaded(machine, new MachineApplication(old)).state;
+    const { current } = loaded(machine, new MachineApplication(old));
     expect(current).toEqual({ orders: 1, total: 1, note: '' });
   });
 
   it('gains no elements if it is an array', () => {
     const list = (...items: number[]) => withFields({}, { initial: () => items });
-    expect(loaded(list(1, 2), new MachineApplication(list(1))).state.current).toEqual([1]);
+    expect(loaded(list(1, 2), new MachineApplication(list(1))).current).toEqual([1]);
   });
 
   it('is unchanged if the snapshot does not record its fields', () => {
     const application = loaded(next, '{"wallMs":0,"joined":[]}\n{"orders":7}');
-    expect(application.state.current).toEqual({ orders: 7 });
-    expect(loaded(next, application).state.current).toEqual({ orders: 7 });
+    expect(application.current).toEqual({ orders: 7 });
+    expect(loaded(next, application).current).toEqual({ orders: 7 });
   });
 
   it('has the first line that the formats page gives', () => {

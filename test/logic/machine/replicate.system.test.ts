@@ -157,6 +157,12 @@ describe('three nodes', () => {
   });
 });
 
+/** Gives node 1 the data of an earlier release, whose upgrade is not finished. */
+function copyOldData(): void {
+  cpSync(join(ROOT, 'test/fixtures/machine-1'), dirOf(1), { recursive: true });
+  chmodSync(join(dirOf(1), 'data'), 0o700);
+}
+
 describe('older code', () => {
   const older: typeof notes = {
     ...notes,
@@ -167,7 +173,8 @@ describe('older code', () => {
     },
   };
 
-  it('stops its node, which names the command and keeps its data (F7)', async () => {
+  it('stops its node before the upgrade is finished, names the command and keeps its data (F7)', async () => {
+    copyOldData();
     const node = await start(1);
     await node.submit({ add: 'new\u009b' });
     await node.close();
@@ -175,34 +182,32 @@ describe('older code', () => {
       ...withCode('OMNIKV_COMMAND_DIVERGED', '{"add":"new\\u009b"}: unknown \\u001b[2J'),
       cause: { message: 'unknown \u001b[2J' },
     });
-    expect(await (await start(1)).read((state) => state.count)).toBe(1);
+    expect(await (await start(1)).read((state) => state.count)).toBe(4);
   });
 
   it('answers no read without an acknowledged command, and resolves stopped (F7)', async () => {
+    copyOldData();
     const current = await start(1);
-    const learner = await replicate(older, optionsOf(2, [1, 2]));
+    const learner = await replicate(older, optionsOf(4, [1, 4]));
     started.push(learner);
     await current.submit({ add: 'new\u009b' });
     const diverged = withCode('OMNIKV_COMMAND_DIVERGED', 'machine notes/1 threw on this node');
     await expect(learner.read((state) => state.count)).rejects.toMatchObject(diverged);
     expect(await learner.stopped).toMatchObject(diverged);
-    expect(await current.submit({ add: 'more' })).toHaveLength(2);
+    expect(await current.submit({ add: 'more' })).toHaveLength(5);
   });
 
-  it('is noticed in the data of an earlier release once finishUpgrade has resolved', async () => {
-    cpSync(join(ROOT, 'test/fixtures/machine-1'), dirOf(1), { recursive: true });
-    chmodSync(join(dirOf(1), 'data'), 0o700);
+  it('starts on the commands of newer code once finishUpgrade has resolved (F18)', async () => {
+    copyOldData();
     const node = await start(1);
     await expect(node.submit({ fail: 'throw' })).rejects.toThrow('half done');
-    await node.finishUpgrade();
-    await node.finishUpgrade();
     await node.submit({ add: 'new\u009b' });
+    await node.finishUpgrade();
+    await node.finishUpgrade();
     await node.close();
     await expect(node.finishUpgrade()).rejects.toMatchObject(withCode('OMNIKV_SHUTTING_DOWN'));
-    await expect(replicate(older, optionsOf(1, [1]))).rejects.toMatchObject(
-      withCode('OMNIKV_COMMAND_DIVERGED'),
-    );
-    expect(await (await start(1)).read((state) => state.count)).toBe(4);
+    await using restarted = await replicate(older, optionsOf(1, [1]));
+    expect(await restarted.read((state) => state.count)).toBe(4);
   });
 });
 
@@ -234,22 +239,16 @@ describe('a node', () => {
     expect(await node.read((state) => state)).toEqual({ items: [], count: 0 });
   });
 
-  it('stops if the state cannot be saved, and loses nothing once the machine is corrected', async () => {
+  it('rejects a command whose state cannot be saved, names the value, and goes on', async () => {
     const node = await start(1);
     await expect(node.submit({ fail: 'state' })).rejects.toMatchObject(
-      withCode('OMNIKV_UNKNOWN_OUTCOME', 'state.items[0] is an instance of URL'),
+      withCode('OMNIKV_COMMAND_FAILED', 'state.items[0] is an instance of URL'),
     );
-    expect(await node.stopped).toMatchObject(withCode('OMNIKV_INVALID_MACHINE'));
-    await expect(node.read(() => 0)).rejects.toMatchObject(withCode('OMNIKV_INVALID_MACHINE'));
-    await expect(start(1)).rejects.toMatchObject(withCode('OMNIKV_INVALID_MACHINE'));
-    const save = (state: Notes) => state.items.map(String);
-    const restore = (urls: string[]) => ({
-      items: urls.map((url) => new URL(url)),
-      count: urls.length,
-    });
-    const corrected = await replicate({ ...notes, save, restore }, optionsOf(1, [1]));
-    started.push(corrected);
-    expect(await corrected.read(save)).toEqual(['file:///']);
+    const day = Temporal.PlainDate.from('2027-01-09');
+    await node.submit({ add: [day, Float64Array.of(0.5)] });
+    await node.close();
+    const [[stored, numbers]] = await (await start(1)).read(({ items }) => items as [unknown[]]);
+    expect([day.equals(stored as typeof day), numbers]).toEqual([true, Float64Array.of(0.5)]);
   });
 
   it('releases its directory even if stopping fails', async () => {
@@ -327,8 +326,7 @@ describe('a node', () => {
   });
 
   it('opens the data that the first version of replicate wrote', async () => {
-    cpSync(join(ROOT, 'test/fixtures/machine-1'), dirOf(1), { recursive: true });
-    chmodSync(join(dirOf(1), 'data'), 0o700);
+    copyOldData();
     const node = await start(1);
     const items = [new Map([[5n, new Date(7)]]), new Set(['é', undefined]), Uint8Array.of(1, 2)];
     expect(await node.read((state) => state)).toEqual({ items, count: 3 });

@@ -1,7 +1,6 @@
-/** `simulate` passes a deterministic machine, and says where any other one diverges. */
+/** `simulate` passes correct machines and releases, and names the command at which another one fails. */
 
 import { randomUUID } from 'node:crypto';
-import { types } from 'node:util';
 import { describe, expect, it } from 'vitest';
 
 import { defineMachine, type Machine } from '../../../src/core/index.js';
@@ -12,6 +11,7 @@ import {
 } from '../../../src/core/entry-points/testing/index.js';
 import { sweep } from '../../support/sweep.js';
 import { bank, randomTransfer, TOTAL } from './machines.js';
+import * as ledger from './releases.js';
 
 interface Orders {
   readonly orders: { readonly item: number; readonly tag: unknown }[];
@@ -40,26 +40,6 @@ async function failureOf(run: Promise<unknown>): Promise<SimulationError> {
   return error as SimulationError;
 }
 
-/** Each function builds its machine anew, with its own hidden state. */
-const NONDETERMINISTIC: Readonly<Record<string, () => Shop>> = {
-  'reads the clock': () => shop(() => new Date()),
-  'draws a random number': () => shop(() => Math.random()),
-  'takes ids from node:crypto': () => shop(() => randomUUID()),
-  'counts in a variable of its module': () => {
-    let nextId = 0;
-    return shop(() => nextId++);
-  },
-  'keeps a cache beside its state, which a restart loses': () => {
-    const counts = new WeakMap<Orders, number>();
-    return shop((state) => counts.set(state, (counts.get(state) ?? 0) + 1).get(state));
-  },
-  'leaves a field out of its snapshots': () =>
-    shop((state) => state.orders.at(-1)?.item, {
-      save: ({ orders }) => orders.map(({ tag }) => tag),
-      restore: (tags: unknown[]) => ({ orders: tags.map((tag) => ({ item: 0, tag })) }),
-    }),
-};
-
 describe('simulate', () => {
   it('passes a bank under faults, whose rejected transfers change nothing', async () => {
     const seeds = sweep({ part: 1, whole: 200 });
@@ -71,84 +51,59 @@ describe('simulate', () => {
     expect(Math.min(summary.applied, summary.threw, summary.faults.length)).toBeGreaterThan(0);
   });
 
-  it.each(Object.entries(NONDETERMINISTIC))('catches a machine that %s', async (_, build) => {
-    const error = await failureOf(simulate(build(), { command, seeds: 50 }));
-    const { code, seed, index, states, message } = error;
-    expect(code).toBe('OMNIKV_STATES_DIFFER');
-    expect(message).toContain(
-      `seed ${seed}: replicas diverge at log index ${index}\n  command: ${String(error.command)}`,
-    );
-    expect(states).toHaveLength(2);
-    expect(states[0]).not.toEqual(states[1]);
-    expect(await failureOf(simulate(build(), { command, seed }))).toMatchObject({
-      index,
-      command: error.command,
-    });
-  });
-
-  it('catches a machine that throws only when a command runs again', async () => {
-    const seen = new Set<number>();
-    const apply: Shop['apply'] = (_state, item, { index }) => {
-      if (seen.has(index)) throw new Error('seen before');
-      seen.add(index);
-      return item;
-    };
-    const { code, message } = await failureOf(
-      simulate(
-        shop(() => 0, { apply }),
-        { command },
-      ),
-    );
-    expect(code).toBe('OMNIKV_STATES_DIFFER');
-    expect(message).toContain("threw: 'seen before'");
-  });
-
-  it('catches a machine that hides a change from the probe of a rejected command', async () => {
-    const apply: Shop['apply'] = (state, item) => {
-      if (!types.isProxy(state)) state.orders.push({ item, tag: 0 });
-      throw new Error('closed');
-    };
-    const { code, message } = await failureOf(
-      simulate(
-        shop(() => 0, { apply }),
-        { command },
-      ),
-    );
-    expect(code).toBe('OMNIKV_STATES_DIFFER');
-    expect(message).toContain('apply changed nothing when it got proxies');
-  });
-
-  it('names the line that read the clock, repeats its values, and restores the globals', async () => {
-    const globals = () => [
-      Date,
-      Reflect.get(Date, 'now'),
-      Math.random,
-      setTimeout,
-      Reflect.get(performance, 'now'),
-    ];
+  it('passes clocks and random values, repeats them by the seed, and restores the globals', async () => {
+    const globals = () => [Date, Reflect.get(Date, 'now'), Math.random, setTimeout];
     const before = globals();
-    const run = () =>
-      failureOf(
-        simulate(
-          shop(() => new Date().getTime()),
-          { command },
-        ),
-      );
-    const error = await run();
-    expect(error.message).toMatch(/the machine called new Date\(\) at .*simulate\.test\.ts:\d+/);
-    expect((await run()).states).toEqual(error.states);
+    const tagsOf = async (): Promise<unknown> => {
+      const tag = () => [new Date(), Math.random(), randomUUID().length, Temporal.Now.timeZoneId()];
+      let last: Orders | undefined;
+      await simulate(shop(tag), { command, seed: 1, check: (state) => void (last = state) });
+      expect(last!.orders.length).toBeGreaterThan(1);
+      return last;
+    };
+    expect(await tagsOf()).toEqual(await tagsOf());
     expect(globals()).toEqual(before);
   });
 
-  it('reports a random initial state, a failed check, and a state that cannot be saved', async () => {
-    const initial = (): Orders => ({ orders: [{ item: Math.random(), tag: 0 }] });
-    const random = await failureOf(
-      simulate(
-        shop(() => 0, { initial }),
-        { command },
-      ),
-    );
-    expect(random.message).toMatch(/two different states from initial.*\n.*Math.random/);
+  it('deploys and rolls back releases, and counts what an older one cannot write', async () => {
+    const options = { command: ledger.randomPayment, check: ledger.checkLedger, seeds: 2 };
+    const summary = await simulate([ledger.savingFirst, ledger.savingFees], options);
+    expect(Math.min(summary.applied, summary.threw, summary.refused)).toBeGreaterThan(0);
+  });
+
+  it('names an older release that cannot handle the state of a newer one', async () => {
+    const newer = shop(() => 0, { apply: (state) => state.orders.push(null as never) });
+    const older = shop(() => 0, {
+      save: (state) => state,
+      restore: ({ orders }: Orders) => ({ orders: orders.map(({ item, tag }) => ({ item, tag })) }),
+    });
+    const error = await failureOf(simulate([older, newer], { command }));
+    expect(error.code).toBe('OMNIKV_INVALID_MACHINE');
+    expect(error.message).toMatch(/threw in restore\(\).*\n.*release 1 of 2/);
+  });
+
+  it('fails the newest release if it drops stored data without a higher revision', async () => {
+    const options = { command: ledger.randomPayment };
+    const error = await failureOf(simulate([ledger.withFees, ledger.savingFirst], options));
+    expect(error.message).toMatch(/state\.fees.*raise the revision/);
+    const raised = { ...ledger.savingFirst, revision: 1 };
+    await simulate([ledger.withFees, raised], { ...options, seed: error.seed });
+  });
+
+  it('catches a field that save omits, and a timer', async () => {
+    const forgetful = shop((state) => state.orders.at(-1)?.item, {
+      save: ({ orders }) => orders.map(({ tag }) => tag),
+      restore: (tags: unknown[]) => ({ orders: tags.map((tag) => ({ item: 0, tag })) }),
+    });
+    const error = await failureOf(simulate(forgetful, { command }));
+    expect(error.message).toContain(`at log index ${error.index}`);
+    expect(error.message).toContain('a restart would lose');
+    const late = shop(() => void setTimeout(() => undefined));
+    const { message } = await failureOf(simulate(late, { command, seed: 1 }));
+    expect(message).toMatch(/the machine called setTimeout\(\) at .*simulate\.test\.ts:\d+/);
+  });
+
+  it('reports a failed check, and a state that cannot be saved', async () => {
     const check = ({ orders }: Orders): void => expect(orders.length).toBeLessThan(3);
     const failed = await failureOf(
       simulate(
@@ -175,6 +130,9 @@ describe('simulate', () => {
     );
     await expect(simulate(bank, { command: randomTransfer, seeds: 0 })).rejects.toThrow(
       'seeds is an integer from 1',
+    );
+    await expect(simulate([bank, ledger.first], { command: randomTransfer })).rejects.toThrow(
+      'releases that have the same name',
     );
   });
 });

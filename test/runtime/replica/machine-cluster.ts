@@ -5,6 +5,7 @@ import { decodeData, encodeData } from '../../../src/core/logic/machine/data-cod
 import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
+import { Level9Application } from '../../logic/machine/level-9-application.js';
 import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
 import { oneShot, writeOldLog } from './old-log.js';
 
@@ -13,6 +14,8 @@ export interface MachineClusterOptions {
   readonly version?: number | undefined;
   /** The commands in a log of feature level 3, from which the cluster starts. */
   readonly oldCommands?: readonly unknown[];
+  /** True lets the cluster reach feature level 10. */
+  readonly logsEffects?: boolean;
   readonly snapshotBytes?: number | undefined;
 }
 
@@ -30,7 +33,8 @@ export function machineCluster(
     { versionOf: () => peers.version },
     (pid) => {
       const first = typeof machineOf === 'function' ? machineOf(pid) : machineOf;
-      applications.set(pid, new MachineApplication(deployed.get(pid) ?? first));
+      const Application = options.logsEffects ? MachineApplication : Level9Application;
+      applications.set(pid, new Application(deployed.get(pid) ?? first));
       return { stateMachine: new KvStateMachine(undefined, applications.get(pid)) };
     },
   );
@@ -55,8 +59,7 @@ export function machineCluster(
     world.ticks(2);
     return answers.map((answer) => answer());
   };
-  const stateOf = ({ pid }: { readonly pid: number }): object =>
-    applications.get(pid)!.state.current;
+  const stateOf = ({ pid }: { readonly pid: number }): object => applications.get(pid)!.current;
   return {
     world,
     leader,
@@ -87,5 +90,5 @@ export function answerOf(node: ReplicaNode, id: number): unknown {
   if (body?.kind !== 'executed' || body.reply.kind !== 'executed') return body;
   const { reply } = body.reply;
   if (reply.kind === 'applied') return decodeData(reply.result);
-  return reply.kind === 'threw' ? reply.message : reply;
+  return 'message' in reply ? reply.message : reply;
 }

@@ -4,8 +4,8 @@ import { defineMachine } from '../../../src/core/index.js';
 import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import { Prng, simulate } from '../../../src/core/tools/simulator/index.js';
-import { MachineCheck } from '../../../src/core/tools/simulator/invariants/machine-check.js';
 import { bank, forgetfulBook, randomTransfer } from '../../logic/machine/machines.js';
+import { CommandCheck } from './command-check.js';
 
 const SAFETY_MS = 3_000;
 
@@ -49,7 +49,7 @@ export function runRollingUpgrade(seed: number): string | undefined {
   const prng = new Prng(`upgrade ${seed}`);
   const started = new Set<string>();
   const code = { ...machine, isChecked: true };
-  const check = new MachineCheck(code);
+  const check = new CommandCheck(code);
   const { verdict } = simulate({
     seed: BigInt(seed),
     safetyMs: SAFETY_MS,

@@ -2,8 +2,8 @@
 
 import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
 import { simulate } from '../../../src/core/tools/simulator/index.js';
-import { MachineCheck } from '../../../src/core/tools/simulator/invariants/machine-check.js';
 import { bank, randomTransfer } from '../../logic/machine/machines.js';
+import { CommandCheck } from './command-check.js';
 
 const SAFETY_MS = 4_000;
 
@@ -16,7 +16,7 @@ export interface OlderCodeRun {
 }
 
 export function runWithOlderCode(seed: number): OlderCodeRun {
-  const check = new MachineCheck(bank);
+  const check = new CommandCheck(bank);
   const { verdict } = simulate({
     seed: BigInt(seed),
     safetyMs: SAFETY_MS,

@@ -14,7 +14,7 @@ import {
   simulate as simulateSeed,
   type SimulationReport,
 } from '../../tools/simulator/index.js';
-import { MachineCheck } from '../../tools/simulator/invariants/machine-check.js';
+import { ReleaseCheck } from '../../tools/simulator/invariants/release-check.js';
 import { AmbientSources } from './ambient-sources.js';
 import { errorOfFault } from './describe-fault.js';
 import { SimulationError } from './simulation-error.js';
@@ -35,7 +35,7 @@ export interface SeededRandom {
 export interface SimulateOptions<State, Command> {
   /** Returns the next command of a simulated client. A seed repeats only if it uses `random` alone. */
   readonly command: (random: SeededRandom) => Command;
-  /** Called with a copy of every state. It throws or returns false if the state is wrong. */
+  /** Called with a copy of every state, as the release of a node sees it. It throws or returns false if the state is wrong. */
   readonly check?: ((state: State) => void) | undefined;
   /** How many seeds to run. Default: 1 if `seed` is given, and otherwise 10. */
   readonly seeds?: number | undefined;
@@ -50,6 +50,8 @@ export interface SimulationSummary {
   readonly applied: number;
   /** The commands for which `apply` threw. */
   readonly threw: number;
+  /** The commands that were rejected because no reachable node had a release that could save the state. */
+  readonly refused: number;
   /** The kinds of faults that were injected, such as `power cut`. */
   readonly faults: readonly string[];
 }
@@ -60,33 +62,63 @@ const SAFETY_MS = 3_000;
 
 /**
  * Runs the machine on whole clusters in virtual time, under crashes, power cuts, partitions, disk
- * faults and membership changes. Rejects with a `SimulationError` if two replicas differ after a
- * command, if `check` fails, or if the machine would stop a node or uses a clock, a timer or
- * `Math.random()`.
+ * faults and membership changes. Rejects with a `SimulationError` if `check` fails, if omnikv has to
+ * reject a command, as for a value that cannot be saved, or if the machine starts a timer.
  */
-export async function simulate<State extends object, Command, Result, Saved>(
+export function simulate<State extends object, Command, Result, Saved>(
   machine: Machine<State, Command, Result, Saved>,
   options: SimulateOptions<State, NoInfer<Command>>,
+): Promise<SimulationSummary>;
+/**
+ * Like `simulate` for one machine, but takes its releases, oldest first. All nodes begin with the oldest,
+ * and each restart deploys any of them. A command can reach any release.
+ *
+ * @typeParam Releases - The releases, which have the same name.
+ */
+export function simulate<const Releases extends readonly AnyMachine[]>(
+  releases: Releases,
+  options: SimulateOptions<
+    ReturnType<Releases[number]['initial']>,
+    Parameters<Releases[number]['apply']>[1]
+  >,
+): Promise<SimulationSummary>;
+export async function simulate(
+  given: AnyMachine | readonly AnyMachine[],
+  options: SimulateOptions<object, unknown>,
 ): Promise<SimulationSummary> {
-  defineMachine(machine);
+  const releases = checkedReleases(given);
   checkOptions(options);
   const { seed: first = 1, seeds = options.seed === undefined ? DEFAULT_SEED_COUNT : 1 } = options;
   const faults = new Set<string>();
-  let [applied, threw] = [0, 0];
+  const totals = { applied: 0, threw: 0, refused: 0 };
   for (let seed = first; seed < first + seeds; seed++) {
-    const { check, report } = runSeed(machine, options as SimulateOptions<object, unknown>, seed);
-    applied += check.appliedCount;
-    threw += check.threwCount;
+    const { check, report } = runSeed(releases, options, seed);
+    for (const name of ['applied', 'threw', 'refused'] as const) totals[name] += check.counts[name];
     for (const fault of report.faults) faults.add(fault);
     // A seed is synchronous, so the test runner needs this turn for its timeouts and its output.
     await nextTurn();
   }
-  return { seeds, applied, threw, faults: [...faults].sort() };
+  return { seeds, ...totals, faults: [...faults].sort() };
 }
 
-function runSeed(machine: AnyMachine, options: SimulateOptions<object, unknown>, seed: number) {
+function checkedReleases(given: AnyMachine | readonly AnyMachine[]): readonly AnyMachine[] {
+  const releases = [given].flat().map((release) => defineMachine(release));
+  const names = new Set(releases.map(({ name }) => name));
+  if (names.size === 1) return releases;
+  throw wrongCall('simulate takes a machine, or an array of releases that have the same name');
+}
+
+function runSeed(
+  releases: readonly AnyMachine[],
+  options: SimulateOptions<object, unknown>,
+  seed: number,
+) {
   const sources = new AmbientSources(new Prng(`ambient ${seed}`));
-  const check = new MachineCheck(watched(machine, sources), synchronous(options.check));
+  const check = new ReleaseCheck(
+    releases.map((release) => watched(release, sources)),
+    new Prng(`releases ${seed}`),
+    synchronous(options.check),
+  );
   // The simulator would report an exception of the user's generator as a bug in a client.
   let generatorError: { readonly error: unknown } | undefined;
   const drawCommand = (prng: Prng): string => {
@@ -101,7 +133,8 @@ function runSeed(machine: AnyMachine, options: SimulateOptions<object, unknown>,
     }
   };
   const workload = {
-    newStateMachine: (replica: string) => check.newStateMachine(replica),
+    newStateMachine: check.newStateMachine,
+    hasReleases: releases.length > 1,
     drawCommand,
   };
   let report: SimulationReport | undefined;
@@ -114,9 +147,9 @@ function runSeed(machine: AnyMachine, options: SimulateOptions<object, unknown>,
     if (check.fault === undefined) throw error;
   }
   if (generatorError !== undefined) throw generatorError.error;
-  if (check.fault !== undefined) throw errorOfFault(seed, check.fault, sources.firstUse);
-  if (sources.firstUse !== undefined) {
-    const message = `the machine called ${sources.firstUse}, but it may depend only on its arguments`;
+  if (check.fault !== undefined) throw errorOfFault(seed, check.fault, releases.length);
+  if (sources.firstTimer !== undefined) {
+    const message = `the machine called ${sources.firstTimer}, but it must be synchronous`;
     throw new SimulationError('OMNIKV_INVALID_MACHINE', message, { seed });
   }
   const { verdict } = report!;
@@ -133,7 +166,6 @@ function watched(machine: AnyMachine, sources: AmbientSources): AnyMachine {
   return {
     name: machine.name,
     revision: machine.revision,
-    isChecked: machine.isChecked,
     initial: () => sources.watch(() => machine.initial()),
     apply: (state, command, context) => sources.watch(() => machine.apply(state, command, context)),
     ...conversions,

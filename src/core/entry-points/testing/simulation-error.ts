@@ -8,7 +8,7 @@ export interface SimulationFinding {
   /** The log index of the command; undefined if no single command is to blame. */
   readonly index?: number | undefined;
   readonly command?: unknown;
-  /** The states after the command, as `save` returns them: two if replicas diverged. */
+  /** The state that has failed `check`, as `save` returns it. Empty after any other failure. */
   readonly states?: readonly unknown[];
   readonly cause?: unknown;
 }
@@ -20,7 +20,7 @@ export class SimulationError extends OmnikvError {
   /** The log index of the command; undefined if no single command is to blame. */
   readonly index: number | undefined;
   readonly command: unknown;
-  /** The states after the command, as `save` returns them: two if replicas diverged. */
+  /** The state that has failed `check`, as `save` returns it. Empty after any other failure. */
   readonly states: readonly unknown[];
 
   /** Programs have no need to call this; `simulate` does. */

@@ -20,7 +20,7 @@ import { Locks } from './locks.js';
 import { estimateMemory, tableBytes, type MemoryUse } from './memory-use.js';
 import { isVolatile, type SpaceUse, type KeyPool } from './model/eviction.js';
 import type { Expiry } from './model/expiry.js';
-import { BASE_LEVEL } from './model/format-constants.js';
+import { HIGHEST_LEVEL, BASE_LEVEL } from './model/format-constants.js';
 import { RECORD_BYTES } from './model/record.js';
 import type { RowPage, RowRange, ScanRange, ScanResult } from './model/scan.js';
 import { NO_OBSERVER, type StateObserver } from './state-observer.js';
@@ -45,6 +45,7 @@ import { workOfCopy } from './model/replay-work.js';
 const SPARSE_ROW_BYTES = 3;
 
 export class KvApplication implements Application {
+  readonly highestLevel = HIGHEST_LEVEL;
   #observer: StateObserver = NO_OBSERVER;
   readonly #hashSeed: number | undefined;
   #store!: Store;

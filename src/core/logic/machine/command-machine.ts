@@ -56,7 +56,8 @@ export function defineCommandMachine<
     const type = isObject(command) ? command.type : undefined;
     if (typeof type === 'string' && Object.hasOwn(commands, type))
       return commands[type]!(state, command as never, context);
-    throw new Error(`the type of a command is one of ${Object.keys(commands).join(', ')}`);
+    const message = `the type of a command is one of ${Object.keys(commands).join(', ')}`;
+    throw Object.assign(new Error(message), { code: 'OMNIKV_USAGE' });
   };
   const machine = defineMachine({ ...definition, apply });
   return machine as CommandMachine<State, Commands, Saved>;

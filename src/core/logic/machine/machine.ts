@@ -3,7 +3,7 @@
 import { OmnikvError } from '../../base/errors.js';
 import { isMachineName } from '../kv/operations/machine.js';
 
-/** What `apply` may know besides the state and the command. It is the same on every node. */
+/** What `apply` may know besides the state and the command. */
 export interface ApplyContext {
   /** The position of the command in the log. It grows with each command, so it can be an id. */
   readonly index: number;
@@ -27,20 +27,25 @@ export interface Machine<State extends object, Command, Result, Saved = unknown>
    */
   readonly name: string;
   /**
-   * Raise this in a release that gives old commands other results or states on purpose. A node compares
-   * only what was recorded under its own revision and initial state. Default: 0.
+   * Raise this in a release whose `save` and `restore` drop a stored property on purpose. Until an
+   * upgrade from 0.11.0 is finished, also raise it if old commands get other results. Default: 0.
    */
   readonly revision?: number | undefined;
   /**
-   * False turns off the checks that `apply` gives the same result and state wherever it runs. Nodes
-   * can then differ without an error. Default: true.
+   * Matters only until an upgrade from 0.11.0 is finished. False turns off the checks that `apply` is
+   * deterministic. Default: true.
    */
   readonly isChecked?: boolean | undefined;
+  /**
+   * The classes of the errors that `apply` throws. The `cause` of a rejected `submit` is an instance
+   * of the one that has the thrown class's name.
+   */
+  readonly errors?: readonly ErrorClass[] | undefined;
   /** Returns a new object with the state before the first command. */
   initial(): State;
   /**
-   * Changes `state` in place and returns the result for the caller. It must be synchronous, and
-   * depend only on its arguments. If it throws, its changes are undone.
+   * Changes `state` in place and returns the result for the caller. It must be synchronous. The
+   * leader may call it more than once for a command. If it throws, its changes are undone.
    */
   apply(state: State, command: Command, context: ApplyContext): Result;
   /** Converts the state to plain data. A state that contains class instances needs this. */
@@ -65,7 +70,7 @@ function problemOf(definition: unknown): string | undefined {
     return 'a machine is an object with name, initial and apply';
   }
   const fields = definition as Partial<Record<keyof AnyMachine, unknown>>;
-  const { name, revision = 0, isChecked, save, restore } = fields;
+  const { name, revision = 0, isChecked, errors = [], save, restore } = fields;
   if (typeof name !== 'string' || !isMachineName(name)) {
     return 'the name of a machine is 1 to 128 printable ASCII characters without spaces, such as "bank/1"';
   }
@@ -73,6 +78,9 @@ function problemOf(definition: unknown): string | undefined {
     return `"revision" of machine ${name} is an integer from 0`;
   if (isChecked !== undefined && typeof isChecked !== 'boolean')
     return `"isChecked" of machine ${name} is true or false`;
+  const names = Array.isArray(errors) ? errors.map(nameOfClass) : [''];
+  if (names.includes('') || new Set(names).size < names.length)
+    return `"errors" of machine ${name} is an array of classes that have different names`;
   const conversions = (save ?? restore) === undefined ? [] : (['save', 'restore'] as const);
   for (const key of ['initial', 'apply', ...conversions] as const) {
     if (typeof fields[key] !== 'function') return `machine ${name} needs a function "${key}"`;
@@ -81,4 +89,8 @@ function problemOf(definition: unknown): string | undefined {
     }
   }
   return undefined;
+}
+
+function nameOfClass(value: unknown): string {
+  return typeof value === 'function' && value.prototype !== undefined ? value.name : '';
 }

@@ -1,13 +1,11 @@
 /** Carries what `apply` threw from the leader, through the log, to the caller of `submit`. */
 
 import { isObject } from '../../base/json.js';
+import { MAX_THROWN_LENGTH } from '../../base/limits.js';
 import type { MachineReply } from '../kv/operations/machine.js';
 import { decodeData, encodeData } from './data-codec.js';
 import { messageOf } from './machine-state.js';
 import type { ErrorClass } from './machine.js';
-
-/** A session stores its last reply, so the fields of an error are limited to this many characters. */
-export const MAX_THROWN_LENGTH = 16 * 1_024;
 
 const BUILT_IN_CLASSES: readonly ErrorClass[] = [
   TypeError,

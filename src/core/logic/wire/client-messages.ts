@@ -42,6 +42,8 @@ export type ClientRequestBody =
       /** Replaces every value by empty bytes. */
       readonly omitsValues: boolean;
     }
+  /** Like `getMany` without keys, but also reads the leader's clocks for a query of a user's machine. */
+  | { readonly kind: 'logTime' }
   /** Lists keys without sorting them. The read is linearizable. */
   | ({ readonly kind: 'rows' } & RowRange)
   /** Lists the holders and waiters of the locks whose names start with `prefix`. */
@@ -335,6 +337,12 @@ export type ServerReplyBody =
       readonly isUnconfirmed?: true;
     }
   /** `leadership` is undefined if the node has stopped serving since the round. */
+  | {
+      readonly kind: 'logTime';
+      readonly appliedIdx: number;
+      readonly nowMs: number;
+      readonly wallMs: number;
+    }
   | { readonly kind: 'confirmedLeader'; readonly leadership: Leadership | undefined }
   /** `ballot` is undefined unless the node is a member that follows a leader. */
   | { readonly kind: 'followedBallot'; readonly ballot: string | undefined }

@@ -202,6 +202,7 @@ export const REPLIES: ReplyTable = {
         : { kind: 'redisPart', bytes, nextId, busyMs };
     },
   },
+  logTime: declared('logTime', 103, { appliedIdx: uint, nowMs: uint, wallMs: uint }),
   confirmedLeader: declared('confirmedLeader', 100, { leadership: optional(leadershipField) }),
   followedBallot: declared('followedBallot', 101, { ballot: optional(ballotText) }),
   ticket: declared('ticket', 13, { state: ticketState }),

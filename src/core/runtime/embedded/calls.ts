@@ -3,17 +3,19 @@
 import { renderAll } from '../../base/advice/index.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
-import { SHED_MESSAGE } from '../../logic/kv/operations/machine.js';
+import { SHED_MESSAGE, type MachineReply } from '../../logic/kv/operations/machine.js';
 import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.js';
 import { isThenable } from '../../logic/machine/machine-state.js';
+import type { ErrorClass } from '../../logic/machine/machine.js';
 import { NotData } from '../../logic/machine/not-data.js';
 import { readOnlyView } from '../../logic/machine/read-only-view.js';
+import { reviveThrown } from '../../logic/machine/thrown.js';
 
 const WAIT_FOR_MAJORITY = 'Call again once a majority of the nodes runs.';
 
 /** Replaces the suggestions that the error registry words for the command line. */
 const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
-  OMNIKV_INVALID_VALUE: 'Use primitives, plain objects, arrays, Map, Set, Date and Uint8Array.',
+  OMNIKV_INVALID_VALUE: 'Use primitives, plain objects, arrays, Map, Set, Date, Temporal and typed arrays.',
   OMNIKV_VALUE_TOO_LARGE: 'Split the command into smaller ones.',
   OMNIKV_NO_QUORUM: WAIT_FOR_MAJORITY,
   OMNIKV_NOT_LEADER: WAIT_FOR_MAJORITY,
@@ -34,9 +36,28 @@ export function encodeCommand(command: unknown): string {
 }
 
 /** The error of a command that the log records as failed. */
-export function commandFailure(message: string): OmnikvError {
+export function commandFailure(
+  reply: Exclude<MachineReply, { kind: 'applied' }>,
+  classes: readonly ErrorClass[] | undefined,
+): OmnikvError {
+  const { message } = reply;
+  if (reply.kind === 'threwValue')
+    return new OmnikvError('OMNIKV_COMMAND_FAILED', message, {
+      cause: reviveThrown(reply, classes),
+    });
   const code = message === SHED_MESSAGE ? 'OMNIKV_OVERLOADED' : 'OMNIKV_COMMAND_FAILED';
   return new OmnikvError(code, message);
+}
+
+/** The error for a feature that needs level 10. */
+export function notFinished(what: string): OmnikvError {
+  return new OmnikvError(
+    'OMNIKV_UPGRADE_PENDING',
+    `${what} needs a cluster whose upgrade is finished`,
+    {
+      suggestions: ['Once all members run this version of omnikv, call node.finishUpgrade().'],
+    },
+  );
 }
 
 /** Returns a copy of the query's value, which later commands cannot change. */

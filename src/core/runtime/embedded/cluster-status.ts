@@ -1,14 +1,15 @@
-/** Collects the answer of `node.status()` from the members. */
+/** Collects the answers of `node.status()` and `statusOf` from the members. */
 
 import { OmnikvError } from '../../base/errors.js';
+import { compareLogs } from '../../logic/omnipaxos/model/ballot.js';
 import type { Connector } from '../client/dispatch/connector.js';
-import { askStatus } from './node-contact.js';
-import type { MemberStatus, NodeStatus } from './replicated-node.js';
+import { askStatus, type Progress } from './node-contact.js';
+import type { ClusterStatus, MemberStatus, NodeStatus } from './replicated-node.js';
 
-export interface Progress {
+export const STATUS_DEADLINE_MS = 1_000;
+
+export interface NodeProgress extends Progress {
   readonly pid: number;
-  readonly appliedIdx: number;
-  readonly isServing: boolean;
 }
 
 /** Resolves to undefined if the node does not answer before the signal aborts. */
@@ -16,8 +17,8 @@ export async function askProgress(
   connector: Connector,
   pid: number,
   signal: AbortSignal,
-): Promise<Progress | undefined> {
-  // The index comes from the handshake, because a node's status lacks it.
+): Promise<NodeProgress | undefined> {
+  // A node of 0.11.0 tells its index only in the handshake.
   let appliedIdx = 0;
   const observed: Connector = (to, handlers) =>
     connector(to, {
@@ -29,27 +30,40 @@ export async function askProgress(
     });
   const status = await askStatus(observed, pid, AbortSignal.any([signal]));
   if (status instanceof OmnikvError) return undefined;
-  return { pid, appliedIdx, isServing: status.leads !== undefined };
+  return { pid, appliedIdx, isServing: status.leads !== undefined, ...status.progress };
 }
 
 /** A deposed leader may not know it yet, so of two leaders the one that has applied more counts. */
-export function statusOf(
-  own: Progress,
+export function clusterStatusOf(
   members: readonly number[],
-  answers: readonly (Progress | undefined)[],
-): NodeStatus {
-  const all = [own, ...answers.filter((answer) => answer !== undefined)];
+  answers: readonly (NodeProgress | undefined)[],
+): ClusterStatus {
+  const all = answers.filter((answer) => answer !== undefined);
   all.sort((a, b) => b.appliedIdx - a.appliedIdx);
-  const newestIdx = all[0]!.appliedIdx;
   const describe = (id: number): MemberStatus => {
     const appliedIdx = all.find(({ pid }) => pid === id)?.appliedIdx;
-    return { id, appliedIdx, lag: appliedIdx === undefined ? undefined : newestIdx - appliedIdx };
+    const lag = appliedIdx === undefined ? undefined : all[0]!.appliedIdx - appliedIdx;
+    return { id, appliedIdx, lag };
   };
+  // A node may hold acknowledged commands that it does not know to be decided. So the order is that
+  // in which a new leader would adopt the logs.
+  const byLog = all.every(({ log }) => log !== undefined)
+    ? all.toSorted((a, b) => compareLogs(b.log!, a.log!))
+    : all;
   return {
-    id: own.pid,
     leader: all.find(({ isServing }) => isServing)?.pid,
-    appliedIdx: own.appliedIdx,
-    lag: newestIdx - own.appliedIdx,
+    newest: byLog[0]?.pid,
     members: members.map(describe),
   };
+}
+
+export function nodeStatusOf(
+  own: NodeProgress,
+  members: readonly number[],
+  answers: readonly (NodeProgress | undefined)[],
+): NodeStatus {
+  const all = [own, ...answers];
+  const newestIdx = Math.max(...all.map((answer) => answer?.appliedIdx ?? 0));
+  const { pid: id, appliedIdx } = own;
+  return { id, appliedIdx, lag: newestIdx - appliedIdx, ...clusterStatusOf(members, all) };
 }

@@ -22,10 +22,18 @@ import type { GateDecision } from '../../io/transport/access-gate.js';
 import { tlsHandshakeLimit } from '../../io/transport/connection-limits.js';
 import type { SocketServer } from '../../io/transport/socket-server.js';
 import { TlsListener } from '../../io/transport/port/tls-listener.js';
+import type { AcceptedLength } from '../../logic/omnipaxos/model/ballot.js';
 import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
 import type { Admission, Origin, TextByNode } from './node-directory.js';
-import type { EmbeddedSettings } from './settings.js';
+import type { Contact, EmbeddedSettings } from './settings.js';
 import type { Startup } from './startup.js';
+
+export interface Progress {
+  readonly appliedIdx: number;
+  readonly isServing: boolean;
+  /** Absent in the answer of a node that has no cluster yet, or runs 0.11.0. */
+  readonly log?: AcceptedLength;
+}
 
 /** What a node of a machine answers to `status`. */
 export interface MachineStatus {
@@ -47,6 +55,8 @@ export interface MachineStatus {
   readonly configuration?: Configuration | undefined;
   /** Present if the node leads, and serves requests. */
   readonly leads?: Configuration | undefined;
+  /** Present once the node has been admitted. */
+  readonly progress?: Progress;
 }
 
 /** The `peers` option wins over `learned`, an address that came from another node. */
@@ -83,7 +93,7 @@ export function handshakeOf(settings: Handshake, { origin, founders }: Admission
 
 /** With the default `handshake`, the nodes of a restored cluster answer only `status`. */
 export function connectorOf(
-  settings: EmbeddedSettings,
+  settings: Contact,
   find: (pid: number) => Endpoint | undefined,
   { clusterId, credentials }: Handshake = settings,
 ): Connector {

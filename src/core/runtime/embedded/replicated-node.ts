@@ -65,14 +65,56 @@ export interface MemberStatus {
   readonly lag: number | undefined;
 }
 
-/** The result of `status`. The nodes answer one after another, so a small lag under load is normal. */
-export interface NodeStatus extends MemberStatus {
-  readonly appliedIdx: number;
-  readonly lag: number;
+/** The options of `statusOf`. It also accepts the `ReplicateOptions` of any node. */
+export interface StatusOptions extends Partial<ReplicateOptions> {
+  /** The addresses of the nodes to ask, by id. */
+  readonly peers: ReplicateOptions['peers'];
+  /** The path of any node's file from `issueCredentials`, if the nodes talk over TLS. */
+  readonly credentials?: string | undefined;
+  /** A node counts as silent after this time. Default: 1,000. */
+  readonly deadlineMs?: number | undefined;
+}
+
+/** The result of `statusOf`. The nodes answer one after another, so a small lag under load is normal. */
+export interface ClusterStatus {
   /** The member that has answered as a leader with a quorum, if one has. */
   readonly leader: number | undefined;
-  /** The voting members, as far as this node knows. */
+  /** Of the nodes that have answered, one whose log is the most recent. A recovery starts from its `dir`. */
+  readonly newest: number | undefined;
+  /** For `status`, the voting members as far as that node knows. For `statusOf`, the nodes in `peers`. */
   readonly members: readonly MemberStatus[];
+}
+
+/** The result of `status`. */
+export interface NodeStatus extends MemberStatus, ClusterStatus {
+  readonly appliedIdx: number;
+  readonly lag: number;
+}
+
+/** What a query may know besides the state. */
+export interface QueryContext {
+  /** The index of the last command that has succeeded. `applied` can continue after it. */
+  readonly index: number;
+  /** The present time on the clock of `ApplyContext.nowMs`. */
+  readonly nowMs: number;
+  /** The leader's Unix time. */
+  readonly wallMs: number;
+}
+
+/** An item of `applied`. */
+export interface AppliedCommand<Command, Result> {
+  /** The `context.index` of the command. */
+  readonly index: number;
+  readonly command: Command;
+  readonly result: Result;
+}
+
+/** The options of `applied`. */
+export interface AppliedOptions {
+  /** The `index` of the last command that was handled, or of a query. 0 starts with the first command. */
+  readonly after: number;
+  /** Ends the feed. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A running node of a replicated state machine. It keeps the process alive until it is closed. */
@@ -86,9 +128,9 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
   readonly stopped: Promise<OmnikvError | undefined>;
 
   /**
-   * Runs a command on all nodes, and resolves to a copy of its result. The command takes effect at
+   * Runs a command, and resolves to a copy of its result. The command takes effect at
    * most once. After an `UnknownOutcomeError` it may have taken effect; after any other error it
-   * has not.
+   * has not. If `apply` throws, the error's `cause` is a copy of what it threw.
    */
   submit(command: Command, options?: CallOptions): Promise<Result>;
 
@@ -97,14 +139,27 @@ export interface ReplicatedNode<State, Command, Result> extends AsyncDisposable 
    * node. Resolves to a copy of what `query` returns. `query` must be synchronous, and must not
    * change the state.
    */
-  read<Value>(query: (state: State) => Value, options?: CallOptions): Promise<Value>;
+  read<Value>(
+    query: (state: State, context: QueryContext) => Value,
+    options?: CallOptions,
+  ): Promise<Value>;
 
   /**
    * Like `read`, but calls `query` again whenever the state may have changed, and resolves to its
    * first truthy value. Waiting adds nothing to the log. A state that lasts only between two
-   * commands can be missed. There is no deadline unless you pass one.
+   * commands can be missed. A query that reads the time is also called every 100 ms. There is no deadline
+   * unless you pass one.
    */
-  waitFor<Value>(query: (state: State) => Value, options?: CallOptions): Promise<Truthy<Value>>;
+  waitFor<Value>(
+    query: (state: State, context: QueryContext) => Value,
+    options?: CallOptions,
+  ): Promise<Truthy<Value>>;
+
+  /**
+   * Yields each successful command after an index, in the order of the log, and then waits for more. It ends
+   * when the node is closed or `signal` aborts. It throws `OMNIKV_HISTORY_GONE` instead of skipping a command.
+   */
+  applied(options: AppliedOptions): AsyncGenerator<AppliedCommand<Command, Result>, void>;
 
   /**
    * Writes a new file for the option `restoreFrom`, with every command that finished before this
@@ -153,7 +208,7 @@ export interface CommandNode<State, Commands> extends ReplicatedNode<
   CommandOf<Commands>,
   ResultOf<Commands>
 > {
-  /** Runs a command on all nodes, and resolves to the result of the function that its `type` names. */
+  /** Runs a command, and resolves to the result of the function that its `type` names. */
   submit<Type extends keyof Commands>(
     command: { readonly type: Type } & CommandOf<Commands, Type>,
     options?: CallOptions,

@@ -24,7 +24,7 @@ import {
 } from '../../base/limits.js';
 import type { Logger } from '../../io/platform/ports/index.js';
 import { checkSocketPath } from '../../io/transport/unix-address.js';
-import type { ReplicateOptions } from './replicated-node.js';
+import type { ReplicateOptions, StatusOptions } from './replicated-node.js';
 
 export interface EmbeddedSettings {
   readonly machineName: string;
@@ -45,6 +45,9 @@ export interface EmbeddedSettings {
   /** Reports a problem that the user must see even without a logger. */
   readonly alert: (event: string, message: string) => void;
 }
+
+/** What is needed to call the nodes of a cluster. */
+export type Contact = Pick<EmbeddedSettings, 'clusterId' | 'endpoints' | 'credentials'>;
 
 const OPTION_NAMES: readonly string[] = Object.keys({
   dir: 0,
@@ -94,22 +97,35 @@ export function settingsOf(machineName: string, options: ReplicateOptions): Embe
   };
 }
 
+/** Checks the options of `statusOf`. */
+export function contactOf(machineName: string, options: StatusOptions): Contact {
+  if (!isObject(options)) throw wrongCall('statusOf needs the option peers');
+  checkOptionalOptions('statusOf', options);
+  const credentials =
+    options.credentials === undefined ? undefined : readCredentials(options.credentials);
+  const clusterId = credentials?.identity.clusterId ?? clusterIdOf(machineName);
+  return { clusterId, endpoints: endpointsOf(options), credentials };
+}
+
 export function isNodeId(id: unknown): id is number {
   return typeof id === 'number' && Number.isInteger(id) && id >= 1 && id <= MAX_PID;
 }
 
 function checkShape(options: ReplicateOptions): void {
   if (!isObject(options)) throw wrongCall('replicate needs the options dir, node and peers');
-  const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
-  if (unknown !== undefined) {
-    throw wrongCall(
-      `replicate has no option ${nameOf(unknown)}: it takes ${OPTION_NAMES.join(', ')}`,
-    );
-  }
+  checkOptionalOptions('replicate', options);
   checkArgument('dir', options.dir);
   if (!isNodeId(options.node)) {
     throw wrongCall(`node is an integer from 1 to ${MAX_PID}, not ${nameOf(options.node)}`);
   }
+}
+
+function checkOptionalOptions(call: string, options: StatusOptions): void {
+  const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
+  if (unknown !== undefined)
+    throw wrongCall(
+      `${call} has no option ${nameOf(unknown)}: it takes ${OPTION_NAMES.join(', ')}`,
+    );
   for (const name of ['deadlineMs', 'signal'] as const) {
     if (options[name] !== undefined) checkArgument(name, options[name]);
   }
@@ -129,7 +145,7 @@ function checkShape(options: ReplicateOptions): void {
   }
 }
 
-function endpointsOf({ peers, credentials }: ReplicateOptions): ReadonlyMap<number, Endpoint> {
+function endpointsOf({ peers, credentials }: StatusOptions): ReadonlyMap<number, Endpoint> {
   if (!isObject(peers) || Symbol.iterator in peers) {
     throw wrongCall("peers is an object of addresses by node id, such as { 1: 'run/1.sock' }");
   }

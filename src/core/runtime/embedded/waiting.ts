@@ -8,15 +8,19 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export class Conditions {
   readonly #checks = new Set<() => void>();
 
-  /** Resolves when `isMet` returns true, or when the signal aborts. */
-  until(isMet: () => boolean, signal: AbortSignal): Promise<void> {
+  /** Resolves when `isMet` returns true, when the signal aborts, or after `atMostMs`. */
+  until(isMet: () => boolean, signal: AbortSignal, atMostMs?: number): Promise<void> {
     return new Promise((resolve) => {
-      const check = (): void => {
-        if (!signal.aborted && !isMet()) return;
+      const end = (): void => {
+        clearTimeout(timer);
         this.#checks.delete(check);
         signal.removeEventListener('abort', check);
         resolve();
       };
+      const check = (): void => {
+        if (signal.aborted || isMet()) end();
+      };
+      const timer = atMostMs === undefined ? undefined : setTimeout(end, atMostMs);
       this.#checks.add(check);
       signal.addEventListener('abort', check);
       check();

@@ -21,12 +21,6 @@ const EARLY_WRITE_COUNT = 10;
 const EARLY_WRITE_GAP_MS = 100;
 const NO_SINK = { reply: () => undefined };
 const UPGRADE_RETRY_MS = 200;
-const FINISH_UPGRADE = {
-  id: 0,
-  deadlineMs: 1_000,
-  body: { kind: 'finishUpgrade', level: HIGHEST_LEVEL },
-  commandBytes: undefined,
-} as const;
 
 export interface OldLogOptions {
   readonly cluster: ClusterPlan;
@@ -58,7 +52,8 @@ export function startFromOldLog(world: World, options: OldLogOptions): void {
 
 function drawCommands({ cluster, workload, prng }: OldLogOptions): Command[] {
   const { sessionLimit, oneShotLimit } = cluster;
-  const machineName = workload?.newStateMachine(REPLAYING).machineName;
+  const stateMachine = workload?.newStateMachine(REPLAYING);
+  const machineName = stateMachine?.machineName;
   const commands: Command[] = [{ kind: 'configure', sessionLimit, oneShotLimit, machineName }];
   const write = (draw: () => Operation): void => {
     for (let count = prng.int(0, MAX_WRITE_COUNT); count > 0; count--) {
@@ -69,7 +64,7 @@ function drawCommands({ cluster, workload, prng }: OldLogOptions): Command[] {
   };
   write(() => drawWrite(workload, prng));
   const firstLevel = workload ? FIRST_MACHINE_LEVEL : 1;
-  const level = prng.int(firstLevel, HIGHEST_LEVEL - 1);
+  const level = prng.int(firstLevel, (stateMachine?.highestLevel ?? HIGHEST_LEVEL) - 1);
   if (level === firstLevel) return commands;
   commands.push({ kind: 'level', level });
   // The later commands of a machine might need records of their outcomes.
@@ -105,10 +100,13 @@ function writeAtOnce(world: World, { workload, prng }: OldLogOptions): void {
 }
 
 /** An admin's request may meet no leader, so it goes to all nodes, and is repeated. */
-function finishUpgradeLater(world: World, { prng, safetyMs }: OldLogOptions): void {
+function finishUpgradeLater(world: World, { workload, prng, safetyMs }: OldLogOptions): void {
+  const level = workload?.newStateMachine(REPLAYING).highestLevel ?? HIGHEST_LEVEL;
+  const body = { kind: 'finishUpgrade', level } as const;
+  const request = { id: 0, deadlineMs: 1_000, body, commandBytes: undefined };
   const ask = (): void => {
     for (const node of world.nodes.values())
-      node.handle((replica) => replica.submit(NO_SINK, FINISH_UPGRADE));
+      node.handle((replica) => replica.submit(NO_SINK, request));
   };
   for (let atMs = prng.fraction() * safetyMs; atMs < safetyMs; atMs += UPGRADE_RETRY_MS)
     world.queue.after(atMs * 1_000, ask);

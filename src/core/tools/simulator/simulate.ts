@@ -25,6 +25,7 @@ import { followLog } from './log-follower.js';
 import { Narrowings } from './narrowing.js';
 import { Nemesis } from './nemesis.js';
 import { startFromOldLog } from './old-log.js';
+import { startRollouts } from './rollouts.js';
 import { Outages } from './outages.js';
 import { PreferredLeaderPhase } from './preferred-leader.js';
 import { restoreCopies } from './copies/restore-copies.js';
@@ -143,6 +144,7 @@ export function startRun(options: SimulationOptions): StartedRun {
   for (const pid of world.pids) world.start(pid);
   for (const client of world.clients.values()) client.start();
   nemesis.start();
+  if (workload?.hasReleases === true) startRollouts(world, prng.split('rollouts'), plan.safetyMs);
   const narrowings = plan.narrowing && new Narrowings(world, plan.narrowing, prng.split('halves'));
   narrowings?.start(nemesis);
   startClientsOfFeatures(world, plan, prng);

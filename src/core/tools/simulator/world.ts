@@ -161,7 +161,7 @@ export class World {
       trace: this.trace,
     });
     for (let id = 1; id <= plan.clients.count; id++) this.addClient(id);
-    if (this.#deployments === undefined) return;
+    if (this.#deployments === undefined && options.workload?.hasReleases !== true) return;
     const steady = { ...drawClientPlan(prng.split('steady client')), ...STEADY_CLIENT };
     this.addClient(plan.clients.count + 1, steady);
   }

@@ -37,6 +37,10 @@ export function piecesOf(effects: readonly RecordedEffect[]): EffectsPiece[] {
   return pieces;
 }
 
+export function effectsOf(whole: Uint8Array): readonly RecordedEffect[] {
+  return effectsField.read(new ByteReader(whole));
+}
+
 /** Joins the pieces of the log, which an election may have cut off and a snapshot may have begun. */
 export class PieceJoiner {
   #whole: Uint8Array | undefined;
@@ -50,6 +54,6 @@ export class PieceJoiner {
     if (whole !== bytes) whole.set(bytes, offset);
     if (offset + bytes.length < totalBytes) return undefined;
     this.#whole = undefined;
-    return effectsField.read(new ByteReader(whole));
+    return effectsOf(whole);
   }
 }

@@ -38,7 +38,7 @@ export interface ReaderOptions {
   readonly consensus: Consensus;
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
-  readonly logClock: Pick<LogClock, 'timeLeftMs'>;
+  readonly logClock: Pick<LogClock, 'timeLeftMs' | 'showTime'>;
   readonly sweeper: Pick<Sweeper, 'holdBack'>;
   /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
@@ -342,6 +342,11 @@ export class Reader {
       case 'scan':
         sink.reply(requestId, this.#scan(body));
         return;
+      case 'logTime': {
+        const time = this.#options.logClock.showTime();
+        sink.reply(requestId, { kind: 'logTime', appliedIdx: stateMachine.appliedIdx, ...time });
+        return;
+      }
       case 'confirmLeader':
         sink.reply(requestId, { kind: 'confirmedLeader', leadership: leadershipOf(consensus) });
         return;

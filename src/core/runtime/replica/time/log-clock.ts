@@ -16,6 +16,7 @@
  */
 
 import { assertRule } from '../../../base/assert.js';
+import type { LogTime } from '../../../logic/kv/application.js';
 import { timeLeftMs } from '../../../logic/kv/model/expiry.js';
 import { MAX_EXPIRED_PER_ENTRY } from '../../../logic/kv/model/format-constants.js';
 import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
@@ -199,6 +200,12 @@ export class LogClock {
   /** Reads the leader's clock. While that is stopped, this returns the applied log time. */
   nowMs(): number {
     return this.#read() ?? this.#options.stateMachine.nowMs;
+  }
+
+  /** Reads both clocks for a query. The next command of this leader sees no earlier time. */
+  showTime(): LogTime {
+    this.#appendedWallMs = -Infinity;
+    return { nowMs: Math.floor(this.nowMs()), wallMs: Math.floor(this.#options.wallMs()) };
   }
 
   /**

@@ -16,8 +16,10 @@ export interface Workload {
     replica: string,
     isUnknown?: (index: number) => boolean,
   ) => KvStateMachine;
-  /** Whether some nodes run older code, which throws on commands that the others accept. */
+  /** Whether some nodes run older code, which throws on commands that the others accept below level 10. */
   readonly hasOlderCode?: boolean | undefined;
+  /** Whether the nodes are also restarted as in a rollout, because each start can draw another release. */
+  readonly hasReleases?: boolean | undefined;
   /** Returns an encoded command. */
   readonly drawCommand: (prng: Prng) => string;
 }

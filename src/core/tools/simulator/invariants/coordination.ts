@@ -9,6 +9,7 @@
 
 import {
   LARGE_DATA_LEVEL,
+  EFFECTS_LEVEL,
   LEVEL_9,
   LOWEST_SERVED_LEVEL,
   NETWORK_LEVEL,
@@ -211,6 +212,7 @@ export class CoordinationCheck {
     if (execution !== undefined && execution.arrivedUs > 0)
       needed = Math.max(needed, LOWEST_SERVED_LEVEL);
     if (command.kind === 'outcomes' && command.checks !== undefined) needed = LEVEL_9;
+    if (command.kind === 'outcomes' && command.effects !== undefined) needed = EFFECTS_LEVEL;
     if (needed <= this.#level) return;
     throw new InvariantViolation(
       26,

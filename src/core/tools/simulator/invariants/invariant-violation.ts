@@ -36,7 +36,7 @@ export const INVARIANTS = {
   27: 'transfers between accounts keep their sum',
   28: 'no node id is given out twice',
   29: 'an invitation is redeemed once, and exactly the redeemed and unrevoked names have credentials',
-  30: "all replicas of a user's machine have equal results and states",
+  30: "each replica of a user's machine can use its state, whatever release it runs",
   31: "a command of a user's machine that throws changes nothing",
   32: 'the replies and effects of a Redis batch are those of its commands at the index of its entry',
   33: 'a Redis batch takes effect once if it is acknowledged, never if it is rejected, else at most once',

@@ -1,5 +1,5 @@
 /**
- * Checks that a user's machine is deterministic (invariant 30), and that a command which throws
+ * Below feature level 10, checks that a user's machine is deterministic (invariant 30), and that a command which throws
  * changes nothing (31).
  *
  * The first replica to run a command sets the expected outcome and state, and every other one must
@@ -7,16 +7,17 @@
  * that data which a snapshot loses is noticed at once and not only after a well-timed crash.
  */
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { encodeData } from '../../../logic/machine/data-codec.js';
-import { MachineApplication } from '../../../logic/machine/machine-application.js';
-import { MachineState, type Outcome } from '../../../logic/machine/machine-state.js';
-import type { AnyMachine, ApplyContext } from '../../../logic/machine/machine.js';
-import { InvariantViolation } from './invariant-violation.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../src/core/base/errors.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
+import type { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import { MachineState, type Outcome } from '../../../src/core/logic/machine/machine-state.js';
+import type { AnyMachine, ApplyContext } from '../../../src/core/logic/machine/machine.js';
+import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+import { Level9Application } from '../../logic/machine/level-9-application.js';
 
 /** What one replica did. The state and the outcome are encoded. */
-export interface Observation {
+interface Observation {
   readonly replica: string;
   readonly state: string;
   /** Undefined for the initial state, and for a state that was only restored. */
@@ -24,12 +25,12 @@ export interface Observation {
 }
 
 /** `command` is undefined before the first command. */
-export interface Position {
+interface Position {
   readonly index: number;
   readonly command: string | undefined;
 }
 
-export type MachineFault = Position &
+type MachineFault = Position &
   (
     | { readonly kind: 'diverged'; readonly seen: readonly [Observation, Observation] }
     /** The machine broke its contract, or the user's own check threw. */
@@ -44,7 +45,7 @@ const ROLLED_BACK = 'a replica that has undone the command';
 const NOT_ROLLED_BACK = "the leader's dry run, where apply changed nothing when it got proxies";
 const UNKNOWN_COMMAND = 'the older code does not know this command';
 
-export class MachineCheck {
+export class CommandCheck {
   /** The first fault of the machine. The run then ends with a violation. */
   fault: MachineFault | undefined;
   appliedCount = 0;
@@ -69,8 +70,8 @@ export class MachineCheck {
     const machine = isUnknown === undefined ? this.#machine : olderCode(this.#machine, isUnknown);
     const start = { index: 0, command: undefined };
     const application = this.#guard(start, () => {
-      const created = new MachineApplication(machine);
-      const seen = { replica, state: created.state.encode() };
+      const created = new Level9Application(machine);
+      const seen = { replica, state: created.runner.state.encode() };
       if (this.#initial === undefined) this.#advance(start, (this.#initial = seen));
       else this.#compare(start, this.#initial, seen);
       return created;
@@ -88,14 +89,18 @@ export class MachineCheck {
           if (errorIdOf(error) !== 'OMNIKV_COMMAND_DIVERGED') throw error;
           if ('cause' in (error as Error)) {
             if (isUnknown?.(index) !== true)
-              this.#threwAlone(position, { replica, state: application.state.encode() }, error);
+              this.#threwAlone(
+                position,
+                { replica, state: application.runner.state.encode() },
+                error,
+              );
             this.stopCount += 1;
             throw error;
           }
           // The node differs from the record (F11). The comparisons below can usually show how.
-          [outcome, alarm] = [appliedWith(application.state.lastResult), error];
+          [outcome, alarm] = [appliedWith(application.runner.state.lastResult), error];
         }
-        const seen = { replica, state: application.state.encode(), outcome };
+        const seen = { replica, state: application.runner.state.encode(), outcome };
         const expected = this.#expected.get(index);
         if (expected !== undefined) this.#compare(position, expected, seen);
         else this.#firstRun(position, { index, ...application.time }, seen);
@@ -122,9 +127,9 @@ export class MachineCheck {
       this.#checkRepetition(current, dryRun);
       if (reply.kind === 'applied') position = current;
       else if (!dryRun.needsRollback) {
-        const kept = this.#guard(position, () => dryRun.state.encode());
+        const kept = this.#guard(position, () => dryRun.runner.state.encode());
         dryRun.rollBack();
-        const undone = { replica: ROLLED_BACK, state: dryRun.state.encode() };
+        const undone = { replica: ROLLED_BACK, state: dryRun.runner.state.encode() };
         this.#compare(current, undone, { replica: NOT_ROLLED_BACK, state: kept });
       }
       return reply;
@@ -134,7 +139,7 @@ export class MachineCheck {
   }
 
   /** Reports a command that the leader has rejected because its repetition differed (F10). */
-  #checkRepetition(position: Position, { state, repeater }: MachineApplication): void {
+  #checkRepetition(position: Position, { runner: { state, repeater } }: MachineApplication): void {
     if (repeater?.difference === undefined) return;
     const { state: twin, result, thrown } = repeater.difference;
     const seen = this.#guard(position, (): [Observation, Observation] => [

@@ -1,0 +1,26 @@
+/** Asks the nodes of a machine for their status, without being one of them. */
+
+import { OmnikvError } from '../../base/errors.js';
+import { defineMachine, type AnyMachine } from '../../logic/machine/machine.js';
+import { askProgress, clusterStatusOf, STATUS_DEADLINE_MS } from './cluster-status.js';
+import { connectorOf } from './node-contact.js';
+import type { ClusterStatus, StatusOptions } from './replicated-node.js';
+import { contactOf } from './settings.js';
+import { withDeadline } from './waiting.js';
+
+export async function askCluster(
+  machine: { readonly name: string },
+  options: StatusOptions,
+): Promise<ClusterStatus> {
+  const contact = contactOf(defineMachine(machine as AnyMachine).name, options);
+  const { deadlineMs = STATUS_DEADLINE_MS, signal } = options;
+  const connector = connectorOf(contact, (pid) => contact.endpoints.get(pid));
+  const pids = [...contact.endpoints.keys()];
+  const limits = { deadlineMs, signal, closing: new AbortController().signal };
+  return await withDeadline(limits, async (ending) => {
+    const answers = await Promise.all(pids.map((pid) => askProgress(connector, pid, ending)));
+    if (signal?.aborted === true)
+      throw new OmnikvError('OMNIKV_ABORTED', 'the call was aborted', { cause: signal.reason });
+    return clusterStatusOf(pids, answers);
+  });
+}
