@@ -82,7 +82,8 @@ const registry = {
   },
   OMNIKV_COMMAND_FAILED: {
     exit: EXIT.failed,
-    meaning: 'The apply function of a replicated state machine threw, and the cause is a copy of that error. Without a cause, omnikv could not store the effect. The command changed nothing.',
+    meaning:
+      'The apply function of a replicated state machine threw, and the cause is a copy of that error. Without a cause, omnikv could not store the effect. The command changed nothing.',
     next: 'Correct the command or the machine.',
   },
   OMNIKV_COMMAND_DIVERGED: {

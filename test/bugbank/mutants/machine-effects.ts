@@ -80,7 +80,9 @@ export const MACHINE_EFFECT_MUTANTS: readonly Mutant[] = [
     id: 1974,
     title: 'a node takes no snapshot after its upgrade, so that a later release runs old commands',
     takenFrom: 'rule F18',
-    edits: [{ file: APPLICATION, find: '#snapshotNeededIdx = index + 1;', replace: '#nowMs += 0;' }],
+    edits: [
+      { file: APPLICATION, find: '#snapshotNeededIdx = index + 1;', replace: '#nowMs += 0;' },
+    ],
     unseenBySimulator: 'the upgrades of the simulator keep their release',
     kill: scenario('upgradeEndsDifferencesAndOldCommands'),
   },

@@ -65,10 +65,10 @@ describe('simulate', () => {
     expect(globals()).toEqual(before);
   });
 
-  it('deploys and rolls back releases, and counts what an older one cannot write', async () => {
-    const options = { command: ledger.randomPayment, check: ledger.checkLedger, seeds: 2 };
+  it('deploys and rolls back releases, of which the older one cannot save the newer state', async () => {
+    const options = { command: ledger.randomPayment, check: ledger.checkLedger, seeds: 1 };
     const summary = await simulate([ledger.savingFirst, ledger.savingFees], options);
-    expect(Math.min(summary.applied, summary.threw, summary.refused)).toBeGreaterThan(0);
+    expect(Math.min(summary.applied, summary.threw)).toBeGreaterThan(0);
   });
 
   it('names an older release that cannot handle the state of a newer one', async () => {

@@ -7,6 +7,8 @@ export const MAX_KEY_BYTES = 1 * KiB;
 export const MAX_VALUE_BYTES = 1 * MiB;
 /** The nesting of a machine's data. It keeps the recursive codec far from the end of the stack. */
 export const MAX_MACHINE_DATA_DEPTH = 500;
+/** The encoded fields of an error that `apply` threw, which a session stores with its last reply. */
+export const MAX_THROWN_LENGTH = 16_000;
 /**
  * A machine's state is encoded in one step, which blocks the event loop. A larger state still
  * works, but the node warns.

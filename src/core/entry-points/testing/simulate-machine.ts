@@ -6,6 +6,7 @@ import { nameOf } from '../../runtime/client/kv/call-check.js';
 import { wrongCall } from '../../runtime/client/kv/program-error.js';
 import { encodeCommand } from '../../runtime/embedded/calls.js';
 import { OmnikvError } from '../../base/errors.js';
+import { EFFECTS_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { checkMachineData } from '../../logic/kv/operations/machine.js';
 import { isThenable } from '../../logic/machine/machine-state.js';
 import { defineMachine, type AnyMachine, type Machine } from '../../logic/machine/machine.js';
@@ -123,7 +124,7 @@ function runSeed(
   let generatorError: { readonly error: unknown } | undefined;
   const drawCommand = (prng: Prng): string => {
     try {
-      const command = encodeCommand(options.command(prng));
+      const command = encodeCommand(options.command(prng), EFFECTS_LEVEL);
       const violation = checkMachineData('command', command);
       if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
       return command;

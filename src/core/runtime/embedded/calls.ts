@@ -3,6 +3,7 @@
 import { renderAll } from '../../base/advice/index.js';
 import { wrongCall } from '../client/kv/program-error.js';
 import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
+import { EFFECTS_LEVEL } from '../../logic/kv/model/format-constants.js';
 import { SHED_MESSAGE, type MachineReply } from '../../logic/kv/operations/machine.js';
 import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.js';
 import { isThenable } from '../../logic/machine/machine-state.js';
@@ -15,7 +16,8 @@ const WAIT_FOR_MAJORITY = 'Call again once a majority of the nodes runs.';
 
 /** Replaces the suggestions that the error registry words for the command line. */
 const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
-  OMNIKV_INVALID_VALUE: 'Use primitives, plain objects, arrays, Map, Set, Date, Temporal and typed arrays.',
+  OMNIKV_INVALID_VALUE:
+    'Use primitives, plain objects, arrays, Map, Set, Date, Temporal and typed arrays.',
   OMNIKV_VALUE_TOO_LARGE: 'Split the command into smaller ones.',
   OMNIKV_NO_QUORUM: WAIT_FOR_MAJORITY,
   OMNIKV_NOT_LEADER: WAIT_FOR_MAJORITY,
@@ -31,8 +33,9 @@ const NEXT_STEPS: Partial<Record<ErrorId, string>> = {
     'The command may still take effect later, even if a read does not show it now. Submit it again only if it has an id that apply remembers.',
 };
 
-export function encodeCommand(command: unknown): string {
-  return encodeNamed('command', command, 'logged');
+/** A node of 0.11.0, which a cluster below level 10 may have, cannot decode all values. */
+export function encodeCommand(command: unknown, level: number): string {
+  return encodeNamed('command', command, level >= EFFECTS_LEVEL ? 'effects' : 'logged');
 }
 
 /** The error of a command that the log records as failed. */

@@ -67,6 +67,8 @@ export class PlainRunner {
 
   #stateOf(holder: Holder): object {
     const stored = this.#stored.holder;
+    const { revision = 0 } = this.#release.machine;
+    if (stored.revision !== revision) holder.revision = revision;
     const added = this.#release.newFields(stored);
     if (added.length === 0) return holder.root as object;
     holder.fields!.push(...added);

@@ -116,7 +116,7 @@ export class Release {
   patchOf(state: object, stored: Holder): string {
     try {
       const fields = [...stored.fields!, ...this.newFields(stored)];
-      const revision = Math.max(stored.revision ?? 0, this.machine.revision ?? 0);
+      const revision = this.machine.revision ?? 0;
       const origin = this.machine.save === undefined ? 'copy' : 'saved';
       return diff({ root: this.save(state), fields, revision }, stored, origin);
     } catch (cause) {
