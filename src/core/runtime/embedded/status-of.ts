@@ -1,7 +1,8 @@
 /** Asks the nodes of a machine for their status, without being one of them. */
 
 import { OmnikvError } from '../../base/errors.js';
-import { defineMachine, type AnyMachine } from '../../logic/machine/machine.js';
+import { isObject } from '../../base/json.js';
+import { wrongCall } from '../client/kv/program-error.js';
 import { askProgress, clusterStatusOf, STATUS_DEADLINE_MS } from './cluster-status.js';
 import { connectorOf } from './node-contact.js';
 import type { ClusterStatus, StatusOptions } from './replicated-node.js';
@@ -12,7 +13,9 @@ export async function askCluster(
   machine: { readonly name: string },
   options: StatusOptions,
 ): Promise<ClusterStatus> {
-  const contact = contactOf(defineMachine(machine as AnyMachine).name, options);
+  if (!isObject(machine) || typeof machine.name !== 'string')
+    throw wrongCall('statusOf takes a machine, or an object with its name');
+  const contact = contactOf(machine.name, options);
   const { deadlineMs = STATUS_DEADLINE_MS, signal } = options;
   const connector = connectorOf(contact, (pid) => contact.endpoints.get(pid));
   const pids = [...contact.endpoints.keys()];
