@@ -148,7 +148,9 @@ describe('the stored state is out of reach', () => {
 });
 
 describe('a bad command fails alone', () => {
-  class Duration {}
+  class Duration {
+    days = 1;
+  }
   it.each<[(state: Shop) => unknown, string]>([
     [() => ({ on: [() => 1] }), 'state.extra.on[0] is a function'],
     [() => new URL('file:///a'), 'state.extra is an instance of URL'],

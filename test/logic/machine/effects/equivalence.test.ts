@@ -4,10 +4,11 @@ import { expect, it } from 'vitest';
 
 import { encodeData } from '../../../../src/core/logic/machine/data-codec.js';
 import { readOnlyView } from '../../../../src/core/logic/machine/read-only-view.js';
+import { sweep } from '../../../support/sweep.js';
 import { Nodes } from './nodes.js';
 import { applyRandom, drawsOf, dump, randomState } from './random-commands.js';
 
-const SEED_COUNT = Number(process.env.SEEDS ?? 25);
+const SEED_COUNT = sweep({ part: 25, whole: 500 });
 const BATCH_COUNT = 15;
 const SHOW_STATE = -1;
 

@@ -13,7 +13,7 @@ type Shortcut = (draft: Draft, native: Method, given: unknown[]) => unknown;
 export function proxyOf(draft: Draft): object {
   const traps = (draft.traps = new Traps(draft));
   if (draft.kind === 'Array') traps.watchReads();
-  return new Proxy(draft.target, traps as ProxyHandler<object>);
+  return new Proxy(draft.target, traps);
 }
 
 class Traps {
