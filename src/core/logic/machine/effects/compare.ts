@@ -11,6 +11,8 @@ export interface Comparer {
   storedOf(value: object): object | undefined;
   /** Whether `value` stands for `old`, the stored child at `key` of `parent`, or does from now on. */
   keeps(value: unknown, old: unknown, parent: Place, key: unknown, code?: 'key'): boolean;
+  /** Like `keeps`, but only for a row of primitives in a saved state that is as it was. */
+  keepsRow(value: unknown, old: unknown, parent: Place, index: number): boolean;
   /** Encodes the new child at `key` of `parent`, or a `Place`. Throws `NotData`. */
   encode(value: unknown, parent: Place, key: unknown, replaced?: Place): unknown;
   edit(code: EditCode, place: Place, content: unknown[]): void;
@@ -119,6 +121,11 @@ export function compareElements(
     return found >= next && matches(at + 1, found + 1) ? found : -1;
   };
   for (let at = 0; at < items.length && next < stored.length; at++) {
+    if (at === firstNew && comparer.keepsRow(items[at], stored[next], old!, next)) {
+      next += 1;
+      firstNew += 1;
+      continue;
+    }
     const oldAt = positionOf(at);
     if (oldAt < 0) continue;
     if (!comparer.hasDrafts && !comparer.keeps(items[at], stored[oldAt], old!, oldAt)) continue;
