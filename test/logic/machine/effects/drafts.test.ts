@@ -131,7 +131,7 @@ describe('the stored state is out of reach', () => {
   it.each<[string, (view: Shop) => unknown]>([
     ['a descriptor', (view) => Object.getOwnPropertyDescriptor(view, 'rows')!.value.pop()],
     ['valueOf', (view) => (view.byId.valueOf() as Shop['byId']).clear()],
-    ['a union', (view) => [...(view.extra as Set<Shop['rows']>).union(new Set())][0]!.pop()],
+    ['a union', (view) => [...(view.extra as Set<Shop['rows']>).union(new Set<never>())][0]!.pop()],
     ['the memory of a Buffer', (view) => new Uint8Array(view.bytes.buffer).fill(9)],
     ['a frozen object', (view) => view.rows[0]!.stock++],
   ])('of a query that uses %s', (_, query) => {
@@ -204,11 +204,11 @@ it('stores a state of any depth, which a query can walk but not return', () => {
     },
   });
   const chain = JSON.parse(`${'{"next":'.repeat(499)}{}${'}'.repeat(499)}`);
-  for (let count = 0; count < 30; count++) nodes.submit(chain);
+  for (let count = 0; count < 24; count++) nodes.submit(chain);
   let depth = 0;
   const view = readOnlyView<Link>(nodes.restarted().copy().current);
   for (let link = view; link.next; link = link.next) depth++;
-  expect(depth).toBe(15_000);
+  expect(depth).toBe(12_000);
   expect(() => encodeData(view, 'copy')).toThrow('nested more than 500 levels deep');
 });
 

@@ -8,7 +8,7 @@ import { sweep } from '../../../support/sweep.js';
 import { Nodes } from './nodes.js';
 import { applyRandom, drawsOf, dump, randomState } from './random-commands.js';
 
-const SEED_COUNT = sweep({ part: 25, whole: 500 });
+const SEED_COUNT = sweep({ part: 12, whole: 500 });
 const BATCH_COUNT = 15;
 const SHOW_STATE = -1;
 

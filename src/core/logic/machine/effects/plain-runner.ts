@@ -4,7 +4,7 @@ import { deepCopy } from './data.js';
 import { joinPatches, NO_CHANGE, type Holder } from './patch.js';
 import type { Call, Outcome, Release } from './release.js';
 import type { StoredState } from './stored-state.js';
-import { WorkingCopy } from './drafts/working-copy.js';
+import { WorkingCopy } from './working-copy.js';
 
 export class PlainRunner {
   readonly #release: Release;

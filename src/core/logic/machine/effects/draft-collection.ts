@@ -4,7 +4,7 @@
  * so it has own methods, not enumerable, that record the changes.
  */
 
-import { create, lock, lockOf, put, type Collection } from '../data.js';
+import { create, lock, lockOf, put, type Collection } from './data.js';
 import { draftsByView, type Draft } from './draft.js';
 
 type Method = (this: unknown, ...given: unknown[]) => unknown;

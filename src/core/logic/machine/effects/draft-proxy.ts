@@ -3,7 +3,7 @@
  * ordinary data. The traps only record what is written, and which children the command obtains.
  */
 
-import { lockOf, type Fields } from '../data.js';
+import { lockOf, type Fields } from './data.js';
 import { draftsByView, type Draft } from './draft.js';
 
 type Method = (this: unknown, ...given: unknown[]) => unknown;
