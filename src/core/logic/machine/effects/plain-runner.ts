@@ -1,5 +1,6 @@
 /** Runs the commands of a machine without `save` on drafts. Each command gets its own patch. */
 
+import { isCloneError } from '../../../base/error-texts.js';
 import { deepCopy } from './data.js';
 import { joinPatches, NO_CHANGE, type Holder } from './patch.js';
 import type { Call, Outcome, Release } from './release.js';
@@ -55,7 +56,7 @@ export class PlainRunner {
     const failure = { isCloneError: false };
     const reply = withCloningOfDrafts(() =>
       this.#release.apply(this.#stateOf(holder!), call, (thrown) => {
-        failure.isCloneError = attempt(() => isCloneError(thrown)) === true;
+        failure.isCloneError = attempt(() => isCloneError(thrown as Error)) === true;
       }),
     );
     // What is not data may be in an object that has left the state, which the drafts cannot tell.
@@ -103,12 +104,6 @@ function withCloningOfDrafts<Result>(run: () => Result): Result {
   } finally {
     Reflect.set(globalThis, 'structuredClone', structuredClone);
   }
-}
-
-/** `v8.serialize` and `postMessage` reject a proxy. The first has no other sign than its message. */
-function isCloneError(thrown: unknown): boolean {
-  const { name, message } = thrown as Error;
-  return name === 'DataCloneError' || message.includes('could not be cloned');
 }
 
 function attempt<Result>(run: () => Result): Result | undefined {
