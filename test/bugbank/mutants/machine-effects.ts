@@ -4,7 +4,7 @@ import type * as Scenarios from '../../runtime/replica/effect-scenarios.js';
 import type { Load, Mutant } from '../mutant.js';
 
 const OUTCOMES = 'src/core/runtime/replica/outcomes';
-const APPLICATION = 'src/core/logic/machine/machine-application.ts';
+const APPLICATION = 'src/core/logic/machine/application/machine-application.ts';
 
 /** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
 export const NEEDS_RELEASES = "it takes the seeds of a user's machine with several releases";

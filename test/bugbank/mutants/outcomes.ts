@@ -8,7 +8,7 @@ import type { Load, Mutant } from '../mutant.js';
 const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
 const RECORDER = 'src/core/runtime/replica/outcomes/outcome-recorder.ts';
 const PROBE = 'src/core/logic/machine/write-probe.ts';
-const RUNNER = 'src/core/logic/machine/command-runner.ts';
+const RUNNER = 'src/core/logic/machine/application/command-runner.ts';
 
 /** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
 export const NEEDS_OLDER_CODE = "it takes the seeds of a user's machine with older code";

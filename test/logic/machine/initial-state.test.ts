@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 
 type Fields = Record<string, unknown>;

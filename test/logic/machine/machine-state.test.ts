@@ -6,7 +6,7 @@ import { decideAdmission } from '../../../src/core/runtime/embedded/admission-ru
 import { defineMachine, OmnikvError } from '../../../src/core/index.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
 import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
 import { MachineState } from '../../../src/core/logic/machine/machine-state.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import { bank, notes } from './machines.js';

@@ -23,7 +23,7 @@ class SeatTaken extends Conflict {
   }
 
   get code(): string {
-    return 'SEAT_TAKEN';
+    return `SEAT_${this.status}`;
   }
 }
 
@@ -70,7 +70,7 @@ it('a rejection on a follower has the class, code and fields of what apply threw
   expect(taken).toBeInstanceOf(SeatTaken);
   expect(taken).toMatchObject({ name: 'SeatTaken', message: 'ada has the seat' });
   const holder = { name: 'ada', since: new Date(7) };
-  const fields = { code: 'SEAT_TAKEN', name: 'SeatTaken', status: 409, holder };
+  const fields = { code: 'SEAT_409', name: 'SeatTaken', status: 409, holder };
   expect({ ...(taken as object) }).toEqual(fields);
   expect(await causeOf({ type: 'raise', what: 'row' })).toBeInstanceOf(Conflict);
   expect(await causeOf({ type: 'raise', what: 'type' })).toBeInstanceOf(TypeError);

@@ -2,7 +2,7 @@
 
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
 import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
 import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
 import { Level9Application } from '../../logic/machine/level-9-application.js';

@@ -10,7 +10,7 @@
 import { errorIdOf, OmnikvError, reasonOf } from '../../../src/core/base/errors.js';
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import type { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import type { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
 import { MachineState, type Outcome } from '../../../src/core/logic/machine/machine-state.js';
 import type { AnyMachine, ApplyContext } from '../../../src/core/logic/machine/machine.js';
 import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
 import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
 import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import { MachineApplication } from '../../../src/core/logic/machine/machine-application.js';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
 import {
   checkFailure,
   OutcomeLog,

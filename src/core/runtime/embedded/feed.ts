@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { OmnikvError } from '../../base/errors.js';
 import { decodeData } from '../../logic/machine/data-codec.js';
-import type { MachineApplication } from '../../logic/machine/machine-application.js';
+import type { MachineApplication } from '../../logic/machine/application/machine-application.js';
 import { AppliedCommands, type DecidedLog } from '../replica/outcomes/applied-commands.js';
 import { notFinished } from './calls.js';
 import type { AppliedCommand } from './replicated-node.js';

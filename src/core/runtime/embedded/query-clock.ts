@@ -1,7 +1,7 @@
 /** Gives a query its context: the index of the last command, and the leader's time. */
 
 import type { LogTime } from '../../logic/kv/application.js';
-import type { MachineApplication } from '../../logic/machine/machine-application.js';
+import type { MachineApplication } from '../../logic/machine/application/machine-application.js';
 import { nodeClock } from '../../io/platform/node/node-clock.js';
 import { notFinished } from './calls.js';
 import type { QueryContext } from './replicated-node.js';

@@ -12,7 +12,7 @@ import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-s
 import { IDENTITY_FILE, readIdentity } from '../../io/storage/directory/data-directory.js';
 import { withIo } from '../../io/storage/format/storage-errors.js';
 import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import { MachineApplication } from '../../logic/machine/machine-application.js';
+import { MachineApplication } from '../../logic/machine/application/machine-application.js';
 import type { AnyMachine } from '../../logic/machine/machine.js';
 import type { RestoreSource } from '../../runtime/embedded/restore.js';
 import { readSnapshot } from './read-snapshot.js';

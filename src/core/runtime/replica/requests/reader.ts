@@ -324,6 +324,16 @@ export class Reader {
     return { kind: 'items', items, hasMore, appliedIdx };
   }
 
+  #readTime(): AnswerTo<'logTime'> {
+    const { stateMachine, logClock } = this.#options;
+    return { kind: 'logTime', appliedIdx: stateMachine.appliedIdx, ...logClock.showTime() };
+  }
+
+  #readAuthority(): AnswerTo<'authorityState'> {
+    const { access: state } = this.#options.stateMachine;
+    return { kind: 'authorityState', state, authority: state.authority };
+  }
+
   #reply(read: Read): void {
     this.#release(read);
     const { requestId, sink, body } = read;
@@ -342,22 +352,18 @@ export class Reader {
       case 'scan':
         sink.reply(requestId, this.#scan(body));
         return;
-      case 'logTime': {
-        const time = this.#options.logClock.showTime();
-        sink.reply(requestId, { kind: 'logTime', appliedIdx: stateMachine.appliedIdx, ...time });
+      case 'logTime':
+        sink.reply(requestId, this.#readTime());
         return;
-      }
       case 'confirmLeader':
         sink.reply(requestId, { kind: 'confirmedLeader', leadership: leadershipOf(consensus) });
         return;
       case 'accessState':
         sink.reply(requestId, { kind: 'accessState', state: stateMachine.access });
         return;
-      case 'authorityState': {
-        const { access: state } = stateMachine;
-        sink.reply(requestId, { kind: 'authorityState', state, authority: state.authority });
+      case 'authorityState':
+        sink.reply(requestId, this.#readAuthority());
         return;
-      }
       case 'users':
         // The encoding of this reply has no field for the hash of a password.
         sink.reply(requestId, { kind: 'users', users: stateMachine.access.users ?? [] });

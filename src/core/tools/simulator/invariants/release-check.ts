@@ -10,7 +10,7 @@ import { errorIdOf, reasonOf } from '../../../base/errors.js';
 import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
 import type { RecordedEffect } from '../../../logic/kv/operations/machine.js';
 import { isEffect } from '../../../logic/kv/operations/machine.js';
-import { MachineApplication } from '../../../logic/machine/machine-application.js';
+import { MachineApplication } from '../../../logic/machine/application/machine-application.js';
 import type { AnyMachine } from '../../../logic/machine/machine.js';
 import type { Prng } from '../base/prng.js';
 import { REPLAYING } from '../base/workload.js';
