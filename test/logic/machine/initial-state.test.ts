@@ -90,10 +90,11 @@ describe('a state from a snapshot', () => {
 });
 
 it.each([() => randomUUID(), () => new Date().getFullYear()])(
-  'an initial state with the value %s is refused, unless the checks are off',
+  'an initial state with the value %s is refused below level 10, unless the checks are off',
   (draw) => {
     const machine = withFields({}, { initial: () => ({ value: draw() }) });
-    expect(() => new MachineApplication(machine)).toThrow('two different states from initial()');
-    expect(() => new MachineApplication({ ...machine, isChecked: false })).not.toThrow();
+    const application = new MachineApplication(machine);
+    expect(() => application.runner).toThrow('two different states from initial()');
+    expect(() => new MachineApplication({ ...machine, isChecked: false }).runner).not.toThrow();
   },
 );

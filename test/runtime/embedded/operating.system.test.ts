@@ -165,7 +165,7 @@ describe('status and handOver', () => {
       return found.members.every(({ lag }) => lag === 0) && found;
     }, 'no member lags');
     const members = [1, 2, 3].map((id) => ({ id, appliedIdx: status.appliedIdx, lag: 0 }));
-    expect(status).toEqual({ ...members[1], leader: 1, members });
+    expect(status).toEqual({ ...members[1], leader: 1, newest: expect.any(Number), members });
   });
 
   it('reject a node that cannot lead, and answer without a quorum', async () => {

@@ -103,7 +103,9 @@ describe('the dry run of a leader', () => {
 });
 
 it('a shed command fails as overloaded, and not as if apply had thrown', () => {
-  const codes = [SHED_MESSAGE, 'no lamp left'].map((message) => commandFailure(message).code);
+  const codes = [SHED_MESSAGE, 'no lamp left'].map(
+    (message) => commandFailure({ kind: 'threw', message }, []).code,
+  );
   expect(codes).toEqual(['OMNIKV_OVERLOADED', 'OMNIKV_COMMAND_FAILED']);
 });
 
