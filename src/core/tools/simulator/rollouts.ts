@@ -3,8 +3,8 @@
 import type { Prng } from './base/prng.js';
 import type { World } from './world.js';
 
-const MIN_GAP_MS = 100;
-const MAX_GAP_MS = 600;
+const MIN_GAP_MS = 300;
+const MAX_GAP_MS = 900;
 
 /** Restarts a node now and then while all run, until the faults end. */
 export function startRollouts(world: World, prng: Prng, safetyMs: number): void {
@@ -15,6 +15,6 @@ export function startRollouts(world: World, prng: Prng, safetyMs: number): void 
     world.kill(pid);
     world.start(pid);
   };
-  for (let atMs = MAX_GAP_MS; atMs < safetyMs; atMs += prng.int(MIN_GAP_MS, MAX_GAP_MS))
+  for (let atMs = MIN_GAP_MS; atMs < safetyMs; atMs += prng.int(MIN_GAP_MS, MAX_GAP_MS))
     world.queue.after(atMs * 1_000, restartOne);
 }
