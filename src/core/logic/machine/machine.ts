@@ -32,8 +32,8 @@ export interface Machine<State extends object, Command, Result, Saved = unknown>
    */
   readonly revision?: number | undefined;
   /**
-   * Matters only until an upgrade from 0.11.0 is finished. False turns off the checks that `apply` is
-   * deterministic. Default: true.
+   * False turns off the check that `save` omits nothing and, until an upgrade from 0.11.0 is finished,
+   * the checks that `apply` is deterministic. Default: true.
    */
   readonly isChecked?: boolean | undefined;
   /**
