@@ -121,6 +121,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
         ttlMs: 9_000,
         confirmedAtMs: scheduler.nowMs(),
         renewed: () => undefined,
+        replaced: () => undefined,
       });
       for (let ms = 0; ms < 4_000; ms += 100) scheduler.advance(100);
       assert.deepEqual(sent, [false, true, true]);

@@ -189,7 +189,7 @@ const requestBody: fc.Arbitrary<ClientRequestBody> = fc.oneof(
     },
     { requiredKeys: ['kind', 'batch'] },
   ),
-  fc.record({ kind: fc.constant('confirmLeader' as const) }),
+  fc.record({ kind: fc.constantFrom('confirmLeader' as const, 'logTime' as const) }),
   fc.record({ kind: fc.constant('followedBallot' as const) }),
   fc.record({ kind: fc.constant('redisMore' as const), id: uint }),
   fc.record(
@@ -264,6 +264,7 @@ const replyBody: fc.Arbitrary<ServerReplyBody> = fc.oneof(
     kind: fc.constant('followedBallot' as const),
     ballot: fc.option(fc.string(), { nil: undefined }),
   }),
+  fc.record({ kind: fc.constant('logTime' as const), appliedIdx: uint, nowMs: uint, wallMs: uint }),
   fc.record({
     kind: fc.constant('confirmedLeader' as const),
     leadership: fc.option(

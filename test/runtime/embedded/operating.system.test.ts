@@ -7,6 +7,7 @@ import {
   defineCommandMachine,
   OmnikvError,
   replicate,
+  type CommandOf,
   type ReplicatedNode,
 } from '../../../src/core/index.js';
 import { pace, until } from '../../support/until.js';
@@ -209,7 +210,8 @@ it('submit has the result type of its command, and rejects an unknown type', asy
   expectTypeOf(count).toEqualTypeOf<number>();
   expectTypeOf(job).toEqualTypeOf<string | undefined>();
   expectTypeOf(await node.submit({ type: 'stamp' })).toEqualTypeOf<Date>();
-  expectTypeOf(node).toExtend<ReplicatedNode<{ jobs: string[] }, { type: 'take' }, unknown>>();
+  type Command = CommandOf<typeof queue.commands>;
+  expectTypeOf(node).toExtend<ReplicatedNode<{ jobs: string[] }, Command, unknown>>();
   expect([count, job]).toEqual([1, 'ship']);
   const failed = withCode('OMNIKV_COMMAND_FAILED', 'one of add, take, stamp');
   // @ts-expect-error The machine has no such command.

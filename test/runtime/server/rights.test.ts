@@ -217,6 +217,7 @@ const REQUEST_ROWS: Record<RequestKind, Row<ClientRequestBody>> = {
   ],
   status: ['reader', 'no data', () => [{ kind: 'status' }]],
   metrics: ['reader', 'no data', () => [{ kind: 'metrics' }]],
+  logTime: ['reader', 'no data', () => [{ kind: 'logTime' }]],
   confirmLeader: ['reader', 'no data', () => [{ kind: 'confirmLeader' }]],
   followedBallot: ['reader', 'no data', () => [{ kind: 'followedBallot' }]],
   ping: ['reader', 'no data', () => [{ kind: 'ping' }]],

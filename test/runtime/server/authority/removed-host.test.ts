@@ -32,7 +32,6 @@ function host(...pids: number[]) {
   };
   for (const pid of pids) write(`config/node${pid}.toml`, '');
   write('tls/ca.key', 'current');
-  const layout = new ClusterLayout({ directory, fileSystem });
   const keepsKey = () => {
     const links = readDirectoryLinks(directory);
     deleteKeysIfLast(new ClusterLayout({ directory, fileSystem, links }), 2, silentLogger);
