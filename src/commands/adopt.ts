@@ -36,10 +36,7 @@ export default class Adopt extends ClusterCommand {
     'If the archive has entries that the running cluster lacks, its archiver writes nothing until you restore the archive, ' +
     'or give those entries up with --yes. They then stay in an earlier timeline until --keep ends it. ' +
     'For backup --follow, run the command beside that archiver, and name its archive and its key.';
-  static override examples = [
-    '<%= config.bin %> adopt',
-    '<%= config.bin %> adopt s3://acme-backups/shop --yes',
-  ];
+  static override examples = ['<%= config.bin %> adopt', '<%= config.bin %> adopt archive --yes'];
   static override args = {
     archive: string({
       description: 'the archive that is to follow this cluster (with --yes, that of --backup)',

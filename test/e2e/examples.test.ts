@@ -40,6 +40,8 @@ const SPECIAL: Readonly<Record<string, { before?: readonly string[][]; status?: 
   // There is no flush and no archive here. test/e2e/undo.test.ts has both.
   'omnikv undo': { status: 64 },
   "omnikv undo archive --at '10m ago' --db 0 --dry-run": { status: 64 },
+  // There is no archive here. test/e2e/older-copy.test.ts adopts one.
+  'omnikv adopt archive --yes': { status: 64 },
   'omnikv recover 2': { before: [['crash', '2']] },
   'omnikv recover': { before: [['crash', '2']] },
   'omnikv start': { before: [['stop']] },

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
 import { defineCommandMachine, defineMachine, replicate } from 'omnikv';
 
 const shop = defineMachine({
@@ -25,7 +24,6 @@ const jobs = defineCommandMachine({
   initial: () => ({ open: [] }),
   commands: {
     add: ({ open }, { job }) => open.push(job),
-    addRandom: ({ open }) => open.push(randomUUID()),
   },
 });
 
@@ -40,7 +38,7 @@ export async function operateJobs() {
   const waiting = nodes[1].waitFor(({ open }) => open[0]);
   assert.equal(await nodes[0].submit({ type: 'add', job: 'mail' }), 1);
   assert.equal(await waiting, 'mail');
-  await assert.rejects(nodes[0].submit({ type: 'addRandom' }), { code: 'OMNIKV_COMMAND_FAILED' });
+  await assert.rejects(nodes[0].submit({ type: 'unknown' }), { code: 'OMNIKV_COMMAND_FAILED' });
   await nodes[0].handOver(2);
   const { id, appliedIdx, members } = await nodes[0].status();
   assert.deepEqual([id, appliedIdx > 0, members.map((member) => member.id)], [1, true, [1, 2, 3]]);
