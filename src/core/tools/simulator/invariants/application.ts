@@ -268,6 +268,8 @@ export class Application {
 
   #checkDigest(node: ObservedNode, digest: string, fold: KvStateMachine): void {
     const { stateMachine, pid } = node;
+    // A machine's state comes with its second entry. Until then, each release has its own initial one.
+    if (stateMachine.machineName !== undefined && stateMachine.appliedIdx < 2) return;
     const found = stateMachine.digest();
     if (found === digest) return;
     // If the keys and values are equal, the difference is in the tables.
