@@ -211,7 +211,7 @@ it(
     await cluster.programs.get(3)!.call('close');
     await cluster.stop(3);
     const earlier = cluster.start(3, released);
-    await expect(earlier.call('numbers')).rejects.toThrow(/^OMNIKV_UNSUPPORTED_FORMAT: .*\b10\b/);
+    await expect(earlier.call('numbers')).rejects.toThrow('version 10 of snapshots is not known');
     await cluster.stop(3);
     cluster.start(3, current);
     await cluster.verify();

@@ -76,7 +76,7 @@ it('no check stops a correct machine in any mix of releases, and other code stop
     await start(id, current, bankWith(5));
   }
   expect(await nodes.get(1)!.submit({ amount: 1 })).toBe((balance -= 6));
-  await expect(start(3, released)).rejects.toMatchObject({ code: 'OMNIKV_UNSUPPORTED_FORMAT' });
+  await expect(start(3, released)).rejects.toThrow('version 10 of snapshots is not known');
   await start(3, current);
   for (const node of nodes.values())
     expect(await node.read((state) => state)).toMatchObject({ balance });

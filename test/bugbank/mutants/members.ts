@@ -76,8 +76,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/core/logic/omnipaxos/roles/leader.ts',
-        find: `return this.#phase === 'accept' && this.#context.log.stopSign === undefined;`,
-        replace: `return this.#phase === 'accept';`,
+        find: 'return log.stopSign === undefined;',
+        replace: 'return true;',
       },
     ],
     scenarios: ['replace'],

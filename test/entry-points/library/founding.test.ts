@@ -82,3 +82,49 @@ it('a first leader is not ready while only its own disk has the founding', () =>
   sync(2);
   expect(readyLeaderOf(network.run(1))).toBe(1);
 });
+
+describe('a first leader that is emptied, and uses its ballot again', () => {
+  /** No heartbeat tells the second run which ballot the first one had. */
+  function restartEmptied(network: Network, pid: number): void {
+    network.carry = (message) => (message.body.kind.startsWith('heartbeat') ? [] : [message]);
+    network.startEmpty(pid).tryBecomeLeader();
+  }
+
+  it('gets the appends of the followers that have promised to its first run', async () => {
+    const network = new Network();
+    for (const pid of THREE) network.start(pid);
+    network.at(1).tryBecomeLeader();
+    network.run(1);
+    restartEmptied(network, 1);
+    network.run(4).carry = (message) => [message];
+    const index = network.at(3).appendNotify('a');
+    expect(network.run().at(1).getPromise()).toMatchObject({ n: 1, pid: 1 });
+    expect(network.logOf(2)).toEqual(['a']);
+    expect(await index).toBe(0);
+  });
+
+  it('has appended nothing before a quorum knew of the founding, so no log forks (Z26)', () => {
+    const network = new Network();
+    for (const pid of THREE) network.start(pid);
+    // All accept the round of server 1, which never learns that.
+    const isSilent = ({ body }: Sent) =>
+      body.kind.startsWith('heartbeat') || body.kind === 'accepted';
+    network.carry = (message) => (isSilent(message) ? [] : [message]);
+    network.at(1).tryBecomeLeader();
+    network.run(3);
+    network.at(3).tryBecomeLeader();
+    const { n } = network.at(3).getPromise();
+    const held: Sent[] = [];
+    network.carry = (message) => {
+      const isFirstPhase = message.from !== 3 || network.at(3).status().acceptedRound.n < n;
+      if (!isFirstPhase) held.push(message);
+      return isFirstPhase && !isSilent(message) ? [message] : [];
+    };
+    network.run(2).at(3).append('paid');
+    network.run(1);
+    expect(network.at(3).status()).toMatchObject({ acceptedRound: { n, pid: 3 } });
+    expect(held.flatMap(({ body }) => ('entries' in body ? body.entries : []))).toEqual([]);
+    network.carry = (message) => [message];
+    expect(network.run().logOf(1)).toEqual(['paid']);
+  });
+});

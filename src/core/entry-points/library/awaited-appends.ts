@@ -175,7 +175,13 @@ export class AwaitedAppends<T> {
   /** Keeps the sent calls that are in this leader's log, and takes back all others. */
   #follow(leadership: RunLeadership): void {
     const earlier = this.#followed;
-    if (earlier !== undefined && ballotsEqual(earlier.ballot, leadership.ballot)) return;
+    if (earlier !== undefined && ballotsEqual(earlier.ballot, leadership.ballot)) {
+      // An emptied server has used its ballot again, so its other run reports nothing more.
+      if (earlier.runId !== leadership.runId)
+        for (const call of this.#sent.take()) this.#fail(call, NEW_LEADER);
+      this.#followed = leadership;
+      return;
+    }
     const isContinued = earlier !== undefined && continues(leadership, earlier);
     // The same leader will still report what became of the attempts in its earlier ballot.
     if (isContinued && this.#sent.last?.attempt?.state === 'sent') return;

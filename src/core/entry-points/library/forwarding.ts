@@ -119,14 +119,19 @@ export class ForwardQueue<T> implements Forwarder<T> {
     this.#release(this.#entries.length);
   }
 
-  /** No two runs lead one ballot, so a late message of an earlier run changes nothing here. */
+  /**
+   * A late message of an earlier ballot changes nothing here. Two runs have the same ballot only if their
+   * server was emptied before the founding. The one that was last heard in the Accept phase then counts.
+   */
   noteLeader(message: Message<T>): void {
     const { from, body } = message;
     const ballot = body.kind === 'prepare' ? body.ballot : acceptingBallot(message);
     if (ballot === undefined) return;
     const { runId, leadership } = headerOf(message);
     let led = this.#ballots.get(from);
-    if (led === undefined || compareBallots(ballot, led.ballot) > 0) {
+    const order = led === undefined ? 1 : compareBallots(ballot, led.ballot);
+    const isOtherRun = order === 0 && body.kind !== 'prepare' && runId !== led?.runId;
+    if (led === undefined || order > 0 || isOtherRun) {
       led = { ballot, runId };
       this.#ballots.set(from, led);
     }
