@@ -1,5 +1,6 @@
 /** A snapshot is loaded on a machine so slow that each step takes a whole slice. */
 
+import { crc32 } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 
 import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
@@ -11,11 +12,11 @@ import { MemorySnapshots } from '../../support/memory-snapshots.js';
 
 const source = largeState();
 
-function beginLoading() {
+function beginLoading(file = snapshotOf(source).file) {
   const snapshotIdx = source.appliedIdx;
   const scheduler = new ManualScheduler();
   const store = new MemorySnapshots(scheduler, () => snapshotIdx);
-  store.files.set(snapshotIdx, snapshotOf(source).file);
+  store.files.set(snapshotIdx, file);
   let nowMs = 0;
   const ports = { scheduler, clock: { nowMs: () => (nowMs += SLICE_MS) } };
   const given = { stateMachine: new KvStateMachine(), done: vi.fn(), onFailure: vi.fn() };
@@ -53,4 +54,18 @@ it('reports a failure in the middle of a chunk once (D17)', () => {
   });
   while (scheduler.hasDeferred) scheduler.runDeferred();
   expect([onFailure.mock.calls, done.mock.calls]).toEqual([[[error]], []]);
+});
+
+it('calls a snapshot of a later version unsupported, and one with a wrong checksum corrupt', () => {
+  const codeOf = (file: Uint8Array): unknown => {
+    const { scheduler, onFailure } = beginLoading(file);
+    while (scheduler.hasDeferred) scheduler.runDeferred();
+    return onFailure.mock.calls[0]![0].code;
+  };
+  const file = Buffer.from(snapshotOf(source).file);
+  file[file.indexOf('OMNIKVSN') + 'OMNIKVSN'.length] = 99;
+  expect(codeOf(file)).toBe('OMNIKV_CORRUPT_DATA');
+  file.writeUInt32LE(crc32(file.subarray(32, 32 + file.readUInt32LE(0))), 24);
+  file.writeUInt32LE(crc32(file.subarray(0, 28)), 28);
+  expect(codeOf(file)).toBe('OMNIKV_UNSUPPORTED_FORMAT');
 });

@@ -5,6 +5,7 @@
  */
 
 import { splitPart, type StatePart } from '../../../logic/kv/frozen-state.js';
+import { OmnikvError } from '../../../base/errors.js';
 import { SLICE_MS } from '../../../base/limits.js';
 import { corruptData } from '../../../io/storage/format/storage-errors.js';
 import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.js';
@@ -116,7 +117,13 @@ export class SnapshotLoader {
 
   #partOf(chunk: Uint8Array): SnapshotPart {
     const decoded = this.#decoder.decode(chunk);
-    if (!decoded.ok) throw this.#corrupt(decoded.error.reason);
+    if (!decoded.ok) {
+      const { reason, isUnsupported } = decoded.error;
+      if (isUnsupported !== true) throw this.#corrupt(reason);
+      // The checksum was right, so a later release has written the chunk.
+      const message = `cannot read snapshot ${this.#options.snapshotIdx}: ${reason}`;
+      throw new OmnikvError('OMNIKV_UNSUPPORTED_FORMAT', message);
+    }
     const part = decoded.value;
     if (part.kind === 'head' && part.clusterId !== this.#options.clusterId) {
       throw this.#corrupt(`it belongs to another cluster, ${part.clusterId}`);
