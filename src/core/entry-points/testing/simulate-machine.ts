@@ -76,7 +76,7 @@ export function simulate<State extends object, Command, Result, Saved>(
  *
  * @typeParam Releases - The releases, which have the same name.
  */
-export function simulate<const Releases extends readonly AnyMachine[]>(
+export function simulate<const Releases extends readonly Machine<object, unknown, unknown>[]>(
   releases: Releases,
   options: SimulateOptions<
     ReturnType<Releases[number]['initial']>,
