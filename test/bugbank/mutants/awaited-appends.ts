@@ -34,7 +34,7 @@ function mutant(id: number, title: string, check: Check, edit: Edit): Mutant {
 }
 
 export const AWAITED_APPEND_MUTANTS: readonly Mutant[] = [
-  mutant(1930, 'a call resolves although a later leader has replaced its entry', run(3), {
+  mutant(1930, 'a call resolves although a later leader has replaced its entry', run(4), {
     file: LINEAGE,
     find: 'this.#keptIdx = Math.min(this.#keptIdx, fromIdx);',
     replace: '',
@@ -80,7 +80,7 @@ export const AWAITED_APPEND_MUTANTS: readonly Mutant[] = [
     },
   ),
   {
-    ...mutant(1937, 'a call takes a fetched entry of a later round for its own', run(32), {
+    ...mutant(1937, 'a call takes a fetched entry of a later round for its own', run(110), {
       file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
       find: 'this.#watcher?.noteLaterRound(this.#decidedIdx, this.#acceptedIdx);',
       replace: ';',

@@ -114,7 +114,8 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
     scenarios: ['founding', 'founding-rivals'],
     async kill(load) {
       const { node } = await founder(load, [1]);
-      assert.equal(node.omniPaxos.appendNow(['a']), false);
+      const heartbeats = node.flush().sentOf('heartbeatRequest');
+      assert.ok(!JSON.stringify(heartbeats).includes('progress'));
     },
   },
   {
@@ -149,7 +150,9 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
     unseenBySimulator,
     unseenBySearch: NO_LOSS,
     async kill(load) {
-      const { node, n, promise } = await founder(load, [1, 3]);
+      const { node, n, promise, confirm } = await founder(load, [1, 3]);
+      node.flush();
+      confirm();
       node.append('a').flush().sent();
       assert.deepEqual(node.receive(3, promise(n)).flush().sentOf('acceptSync'), []);
     },
