@@ -26,6 +26,9 @@ const outOfReach = reason('outOfReach');
 const NO_HIGHER = same(
   'A reply goes to the owner of its ballot, which has no higher one than it leads.',
 );
+const EARLY_ENTRY = outOfReach(
+  'An early first entry does harm only if its leader loses its storage (Z26).',
+);
 const SHORTCUT = same('The comparison only skips work that changes nothing.');
 const ROUND_BELOW_PROMISE = same('An accepted round is never above the promise.');
 const NO_LONGER = same('The log returns no more entries than were requested.');
@@ -71,6 +74,15 @@ export const SURVIVORS: Readonly<Record<string, Readonly<Record<string, Reason>>
   'leader.handleAccepted: acceptedIdx <= log.decidedIdx': { 'false <': SHORTCUT },
   'leader.handleDurable: ballotsEqual(acceptedRound, ballot)': {
     'true <= >=': same('`handleAccepted` compares the ballots again.'),
+  },
+  'leader.isLogOpen: #isReady': {
+    true: EARLY_ENTRY,
+    false: slow('A ready leader with an empty log also waits for its own disk.'),
+  },
+  'leader.isLogOpen: log.acceptedIdx === 0': {
+    false: EARLY_ENTRY,
+    'true >=': slow('A leader with adopted entries also waits until a quorum has the founding.'),
+    '<=': same('An index is never negative.'),
   },
   'leader.hasChosenStopSign: chosenIdx >= #stopSignEndIdx': {
     true: same(
