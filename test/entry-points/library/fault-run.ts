@@ -129,7 +129,7 @@ class FaultRun {
     for (const pid of this.#prng.shuffle(members)) {
       const isSpared = (list: readonly number[]) =>
         2 * list.filter((each) => each === pid || off.includes(each)).length < list.length;
-      if (lists.every(isSpared)) off.push(pid);
+      if (lists.every(isSpared) && !this.#aloneKnowsChange(pid, off)) off.push(pid);
     }
     for (const pid of off) {
       const host = this.#hosts.get(pid)!;
@@ -137,6 +137,22 @@ class FaultRun {
       host.isOff = true;
     }
     if (this.#history.decidedIdx === 0) this.#count('bare quorums with an empty log');
+  }
+
+  /**
+   * Whether only this server knows that the last stop sign was decided, and the earlier members would
+   * have no quorum to decide it again. No protocol could go on without that server.
+   */
+  #aloneKnowsChange(pid: number, off: readonly number[]) {
+    const { members, configurationId } = this.#history;
+    const isLeft = (each: number) => each !== pid && !off.includes(each);
+    const known = members
+      .filter(isLeft)
+      .map((each) => this.#hosts.get(each)!.life?.server.getConfiguration());
+    if (known.some((each) => each?.configurationId === configurationId)) return false;
+    return known.some(
+      (each) => each && 2 * each.members.filter(isLeft).length <= each.members.length,
+    );
   }
 
   #newStorage() {
