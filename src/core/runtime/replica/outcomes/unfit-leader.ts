@@ -13,7 +13,9 @@ import type { Consensus } from '../ports/consensus.js';
 import type { HandOver } from '../requests/hand-over.js';
 
 /** A node rejects commands for this long, before it asks the other members again. */
-export const REJECTING_MS = 5_000;
+const REJECTING_MS = 5_000;
+/** All attempts of one node share this time, because its commands wait meanwhile. */
+const ASKING_MS = 2_000;
 
 export interface UnfitLeaderOptions {
   readonly pid: number;
@@ -51,7 +53,8 @@ export class UnfitLeader {
         this.#rejectsUntilMs = nowMs + REJECTING_MS;
         return false;
       }
-      handOver.begin({ to, timeoutMs: HAND_OVER_TIMEOUT_MS }, nowMs, ({ kind }) => {
+      const timeoutMs = Math.min(HAND_OVER_TIMEOUT_MS, ASKING_MS / this.#othersInOrder().length);
+      handOver.begin({ to, timeoutMs }, nowMs, ({ kind }) => {
         // The successor asks the remaining members, if it is unfit too.
         if (kind === 'handedOver') this.#candidates = [];
       });
