@@ -79,7 +79,7 @@ export interface StatusOptions extends Partial<ReplicateOptions> {
 export interface ClusterStatus {
   /** The member that has answered as a leader with a quorum, if one has. */
   readonly leader: number | undefined;
-  /** Of the nodes that have answered, one whose log is the most recent. A recovery starts from its `dir`. */
+  /** The id of an answering node that has the most recent log. A recovery starts from its `dir`. */
   readonly newest: number | undefined;
   /** For `status`, the voting members as far as that node knows. For `statusOf`, the nodes in `peers`. */
   readonly members: readonly MemberStatus[];
