@@ -82,10 +82,11 @@ it('a rejection on a follower has the class, code and fields of what apply threw
 it('the time of a query advances in an idle log, and the next command sees no earlier one', async () => {
   const node = await startSeats();
   const untilMs = await node.submit({ type: 'hold', forMs: 300 });
-  const { appliedIdx } = await node.status();
+  // A follower may get the reply before it applies the command. A read waits for that, unlike `status`.
+  const holdIdx = await node.read((_state, { index }) => index);
   const seen = await node.waitFor((state, { nowMs }) => nowMs >= state.untilMs && { nowMs });
   expect(seen.nowMs).toBeGreaterThanOrEqual(untilMs);
-  expect(await node.read((_state, { index }) => index)).toBeLessThan(appliedIdx);
+  expect(await node.read((_state, { index }) => index)).toBe(holdIdx);
   for (let count = 0; count < 20; count++) {
     const read = await node.read((_state, { nowMs, wallMs }) => ({ nowMs, wallMs }));
     const next = await node.submit({ type: 'time' });
