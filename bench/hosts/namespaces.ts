@@ -166,17 +166,19 @@ export class HostNetwork {
 }
 
 export class IsolatedHost {
+  readonly name: string;
+  readonly address: string;
+  /** The host's directory, as its creator sees it. */
+  readonly disk: string;
+  /** The same directory as the host sees it. This path is the same on every host. */
+  readonly directory: string;
   readonly #init: ChildProcess;
 
-  constructor(
-    readonly name: string,
-    readonly address: string,
-    /** The host's directory, as its creator sees it. */
-    readonly disk: string,
-    /** The same directory as the host sees it. This path is the same on every host. */
-    readonly directory: string,
-    init: ChildProcess,
-  ) {
+  constructor(name: string, address: string, disk: string, directory: string, init: ChildProcess) {
+    this.name = name;
+    this.address = address;
+    this.disk = disk;
+    this.directory = directory;
     this.#init = init;
   }
 

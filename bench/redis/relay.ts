@@ -5,11 +5,14 @@ import { connect, createServer, type Socket } from 'node:net';
 import type { HostAndPort } from './ioredis.js';
 
 export class Relay {
+  private readonly target: HostAndPort;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
   readonly #sockets = new Set<Socket>();
   #isCut = false;
 
-  constructor(private readonly target: HostAndPort) {}
+  constructor(target: HostAndPort) {
+    this.target = target;
+  }
 
   async listen(address: HostAndPort): Promise<void> {
     await once(this.#server.listen(address), 'listening');

@@ -111,6 +111,8 @@ export const strictRedisWithSentinel = sentinelSystem([
  * port, as does this class. Clients translate that port, and connect to the server directly.
  */
 class SentinelSystem implements Replicated {
+  private readonly directory: string;
+  private readonly settings: readonly string[];
   readonly address: RedisAddress;
   readonly #servers = new Map<number, { readonly ownPort: number; readonly relay: Relay }>();
   readonly #sentinelPorts: readonly number[];
@@ -119,11 +121,9 @@ class SentinelSystem implements Replicated {
   #isCut = false;
   #killed: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    private readonly directory: string,
-    private readonly settings: readonly string[],
-    ports: readonly number[],
-  ) {
+  constructor(directory: string, settings: readonly string[], ports: readonly number[]) {
+    this.directory = directory;
+    this.settings = settings;
     const natMap: Record<string, HostAndPort> = {};
     for (const [at, port] of ports.slice(0, 3).entries()) {
       const own = { host: HOST, port: ports[3 + at]! };

@@ -19,13 +19,13 @@ export interface Builds {
 const addressOf = (port: number): string => `127.0.0.1:${port}`;
 
 export class Sites {
+  readonly root: string;
+  readonly builds: Builds;
   readonly link: NarrowLink;
 
-  constructor(
-    readonly root: string,
-    readonly builds: Builds,
-    shape: LinkShape,
-  ) {
+  constructor(root: string, builds: Builds, shape: LinkShape) {
+    this.root = root;
+    this.builds = builds;
     this.link = new NarrowLink(shape);
   }
 

@@ -63,13 +63,15 @@ interface Release {
 }
 
 class Cluster {
+  readonly kind: 'log' | 'machine';
   readonly directory = mkdtempSync(join(tmpdir(), 'omnikv-embedded-upgrade-'));
   readonly programs = new Map<number, Program>();
   readonly #warnings: string[] = [];
   readonly #acknowledged: { number: number; program: Program }[] = [];
   #count = 0;
 
-  constructor(readonly kind: 'log' | 'machine') {
+  constructor(kind: 'log' | 'machine') {
+    this.kind = kind;
     let isWriting = true;
     const writer = (async () => {
       // The writes do not wait for each other, so some are in flight whenever a process stops.

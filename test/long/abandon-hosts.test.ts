@@ -26,10 +26,13 @@ function linesOf({ child }: HostProcess): string[] {
 
 /** Node N runs on the host `dbN`. The host `app` has a gateway, BullMQ and an admin's credentials. */
 class Sites {
+  readonly hosts: Hosts;
   readonly nodes = new Map<number, HostProcess>();
   jobs!: JobCounter;
 
-  private constructor(readonly hosts: Hosts) {}
+  private constructor(hosts: Hosts) {
+    this.hosts = hosts;
+  }
 
   static async create(nodeCount: number): Promise<Sites> {
     const sites = new Sites(await Hosts.create(['app', 'db1']));

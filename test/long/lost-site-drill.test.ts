@@ -88,11 +88,15 @@ interface Disaster {
 
 /** Runs disasters one after another, and counts the jobs after each. */
 class Disasters {
-  constructor(
-    readonly drill: SiteDrill,
-    readonly jobs: JobCounter,
-    readonly otherHosts: readonly string[],
-  ) {}
+  readonly drill: SiteDrill;
+  readonly jobs: JobCounter;
+  readonly otherHosts: readonly string[];
+
+  constructor(drill: SiteDrill, jobs: JobCounter, otherHosts: readonly string[]) {
+    this.drill = drill;
+    this.jobs = jobs;
+    this.otherHosts = otherHosts;
+  }
 
   /** Loses the hosts, rescues the cluster, rotates its authority, and lets the old hosts return. */
   async survive(disaster: Disaster): Promise<void> {

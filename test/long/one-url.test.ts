@@ -28,14 +28,12 @@ const COUNTER = `
   })();`;
 
 class Counter {
+  readonly name: string;
   readonly counts: number[] = [];
   longestPauseMs = 0;
 
-  constructor(
-    host: Host,
-    url: string,
-    readonly name: string,
-  ) {
+  constructor(host: Host, url: string, name: string) {
+    this.name = name;
     const { child } = host.spawn([process.execPath, '--eval', COUNTER, url, name]);
     let lastMs: number | undefined;
     createInterface(child.stdout!).on('line', (line) => {

@@ -21,10 +21,10 @@ const FIRING = `ALERTS{alertstate="firing",alertname!~"${OF_THE_MACHINE}"}`;
 const QUEUE_ALERTS = 'ALERTS{alertstate="firing",alertname=~"OmnikvQueue.*"}';
 
 class Prometheus {
-  constructor(
-    readonly host: Host,
-    nodes: readonly Host[],
-  ) {
+  readonly host: Host;
+
+  constructor(host: Host, nodes: readonly Host[]) {
+    this.host = host;
     const targets = nodes.map(({ name }) => `${name}:16680`);
     const config = {
       global: { scrape_interval: '5s', evaluation_interval: '5s' },

@@ -18,13 +18,15 @@ import { pace, until } from '../support/until.js';
 const NAMES = ['db1', 'db2', 'db3'];
 
 class Disaster {
+  readonly drill: SiteDrill;
   readonly safe = new TempCluster();
   readonly archive = this.safe.path('archive');
   readonly #keyFile = this.safe.path('backup.key');
   readonly backupFlags = ['--backup', this.archive, '--backup-key-file', this.#keyFile];
   #password = '';
 
-  constructor(readonly drill: SiteDrill) {
+  constructor(drill: SiteDrill) {
+    this.drill = drill;
     onTestFinished(() => this.safe.dispose());
   }
 

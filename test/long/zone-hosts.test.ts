@@ -38,10 +38,13 @@ function linesOf({ child }: HostProcess): string[] {
 
 /** Node N runs on the host `dbN`. The host `app` has a gateway and BullMQ. */
 class Zones {
+  readonly hosts: Hosts;
   readonly #nodes = new Map<number, HostProcess>();
   jobs!: JobCounter;
 
-  constructor(readonly hosts: Hosts) {}
+  constructor(hosts: Hosts) {
+    this.hosts = hosts;
+  }
 
   db(pid: number): Host {
     return this.hosts.get(`db${pid}`);

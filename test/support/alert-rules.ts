@@ -28,10 +28,13 @@ export interface Course {
 }
 
 export class AlertRules {
-  constructor(
-    readonly cluster: TempCluster,
-    readonly ports: () => readonly number[],
-  ) {}
+  readonly cluster: TempCluster;
+  readonly ports: () => readonly number[];
+
+  constructor(cluster: TempCluster, ports: () => readonly number[]) {
+    this.cluster = cluster;
+    this.ports = ports;
+  }
 
   /** Waits until all of these alerts fire. */
   async expectFiring(names: readonly string[], course: Course = {}): Promise<void> {

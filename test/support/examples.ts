@@ -18,10 +18,13 @@ const run = promisify(execFile);
  * them.
  */
 export class Examples {
-  private constructor(
-    readonly project: string,
-    private readonly count: number,
-  ) {}
+  readonly project: string;
+  private readonly count: number;
+
+  private constructor(project: string, count: number) {
+    this.project = project;
+    this.count = count;
+  }
 
   static async compile(sources: readonly string[]): Promise<Examples> {
     const project = mkdtempSync(join(tmpdir(), 'omnikv-example-'));

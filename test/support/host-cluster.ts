@@ -29,7 +29,11 @@ export interface HostStatus {
 
 /** Node N runs on the host `dbN`. The host `app` has no node, and the credentials of an admin. */
 export class HostCluster {
-  private constructor(readonly hosts: Hosts) {}
+  readonly hosts: Hosts;
+
+  private constructor(hosts: Hosts) {
+    this.hosts = hosts;
+  }
 
   static async create(nodeCount: number): Promise<HostCluster> {
     const hosts = await Hosts.create(['app', 'db1']);

@@ -36,10 +36,13 @@ export function lacksLibraries(): boolean {
 
 /** The output of the programs that run in one directory. */
 class LoadLog {
+  readonly directory: string;
   readonly pollMs = 200;
   #text = '';
 
-  constructor(readonly directory: string) {}
+  constructor(directory: string) {
+    this.directory = directory;
+  }
 
   follow(child: ChildProcess, prefix = ''): this {
     const note = (line: string) => {

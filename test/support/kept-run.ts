@@ -39,15 +39,21 @@ interface Options {
 }
 
 export class KeptRun {
+  readonly bench: StorageBench;
+  readonly log: PersistentStorage<Uint8Array>;
+  isWanted: boolean | undefined;
   appliedIdx = 0;
   forgottenIdx = 0;
   wallMs = 0;
 
   private constructor(
-    readonly bench: StorageBench,
-    readonly log: PersistentStorage<Uint8Array>,
-    public isWanted: boolean | undefined,
+    bench: StorageBench,
+    log: PersistentStorage<Uint8Array>,
+    isWanted: boolean | undefined,
   ) {
+    this.bench = bench;
+    this.log = log;
+    this.isWanted = isWanted;
     log.keptLog.segments.keepWhile(() => this.isWanted);
     this.flushes.attach({
       appliedIdx: () => this.appliedIdx,

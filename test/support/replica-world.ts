@@ -39,6 +39,9 @@ let lifeCount = 0;
 let nonceCount = 0;
 
 export class ReplicaNode implements ReplySink {
+  readonly pid: number;
+  readonly disk;
+  readonly snapshots;
   readonly replies = new Map<number, ServerReplyBody>();
   readonly stateMachine: KvStateMachine;
   readonly fatal: unknown[] = [];
@@ -50,12 +53,15 @@ export class ReplicaNode implements ReplySink {
   #lastRequest = 0;
 
   constructor(
-    readonly pid: number,
+    pid: number,
     world: ReplicaWorld,
     peers: readonly number[],
-    readonly disk = new ManualDisk(),
-    readonly snapshots = new MemorySnapshots(world.scheduler, () => disk.state().snapshotIdx),
+    disk = new ManualDisk(),
+    snapshots = new MemorySnapshots(world.scheduler, () => disk.state().snapshotIdx),
   ) {
+    this.pid = pid;
+    this.disk = disk;
+    this.snapshots = snapshots;
     this.omniPaxos = new OmniPaxos<Uint8Array>(
       {
         configurationId: 1,
@@ -141,6 +147,25 @@ export class ReplicaNode implements ReplySink {
 }
 
 export class ReplicaWorld {
+  readonly distances;
+  readonly replicaOptions: Pick<
+    ReplicaOptions,
+    | 'versionOf'
+    | 'freeLogBytes'
+    | 'historySizes'
+    | 'redisWorkLimit'
+    | 'redisPartBytes'
+    | 'redisSliceEffects'
+    | 'spareDisk'
+    | 'scrypt'
+    | 'wallMs'
+  >;
+  readonly optionsOf: (
+    pid: number,
+    scheduler: ManualScheduler,
+  ) => Partial<ReplicaOptions & { stateMachine: KvStateMachine }>;
+  /** The priority of each node, starting with node 1. A change applies at its restart. */
+  readonly priorities: number[];
   readonly scheduler = new ManualScheduler();
   readonly nodes: ReplicaNode[];
   /** All messages that the replicas have sent. */
@@ -159,8 +184,8 @@ export class ReplicaWorld {
 
   constructor(
     count: number,
-    readonly distances = DEFAULT_DISTANCES,
-    readonly replicaOptions: Pick<
+    distances = DEFAULT_DISTANCES,
+    replicaOptions: Pick<
       ReplicaOptions,
       | 'versionOf'
       | 'freeLogBytes'
@@ -172,13 +197,16 @@ export class ReplicaWorld {
       | 'scrypt'
       | 'wallMs'
     > = {},
-    readonly optionsOf: (
+    optionsOf: (
       pid: number,
       scheduler: ManualScheduler,
     ) => Partial<ReplicaOptions & { stateMachine: KvStateMachine }> = () => ({}),
-    /** The priority of each node, starting with node 1. A change applies at its restart. */
-    readonly priorities: number[] = [],
+    priorities: number[] = [],
   ) {
+    this.distances = distances;
+    this.replicaOptions = replicaOptions;
+    this.optionsOf = optionsOf;
+    this.priorities = priorities;
     const pids = Array.from({ length: count }, (_, index) => index + 1);
     this.nodes = pids.map(
       (pid) =>

@@ -13,6 +13,7 @@ import { TempCluster } from './temp-cluster.js';
 import { until } from './until.js';
 
 export class RotationDrill {
+  readonly host: string;
   readonly db1: TempCluster;
   /** The directory from which the operator works. */
   admin: TempCluster;
@@ -23,7 +24,8 @@ export class RotationDrill {
   #load: LocalLoad | undefined;
 
   /** `host` is a loopback address that no other test uses. */
-  constructor(readonly host: string) {
+  constructor(host: string) {
+    this.host = host;
     this.admin = this.db1 = this.newDirectory();
   }
 

@@ -43,14 +43,16 @@ export function commandsIn(
 }
 
 export class SiteDrill {
+  readonly hosts: Hosts;
+  readonly nodes: readonly Host[];
   /** How many commands the operator has typed. */
   typedCount = 0;
   #password = '';
 
-  private constructor(
-    readonly hosts: Hosts,
-    readonly nodes: readonly Host[],
-  ) {}
+  private constructor(hosts: Hosts, nodes: readonly Host[]) {
+    this.hosts = hosts;
+    this.nodes = nodes;
+  }
 
   /** Creates the hosts db1 and so on, without a cluster. They end with the test. */
   static async createEmpty(nodeCount: number): Promise<SiteDrill> {

@@ -277,7 +277,11 @@ describe('entries in memory', () => {
   }
 
   class Put {
-    constructor(public key: string) {}
+    key: string;
+
+    constructor(key: string) {
+      this.key = key;
+    }
   }
   class Counter {
     #count = 0;

@@ -12,6 +12,7 @@ import { infoOf } from '../../../src/core/io/storage/own-snapshots.js';
 
 /** A storage of a program's own. A crash loses its unflushed batches and unfinished snapshots. */
 export class CrashingStorage<T> implements StorageWithSnapshots<T> {
+  readonly files;
   readonly failure = undefined;
   durablePosition = 0;
   entryBytes = 20;
@@ -23,10 +24,8 @@ export class CrashingStorage<T> implements StorageWithSnapshots<T> {
   readonly #unflushed: StorageBatch<T>[] = [];
   readonly #calls: (() => void)[] = [];
 
-  constructor(
-    batches: readonly StorageBatch<T>[] = [],
-    readonly files = new Map<number, SavedSnapshot>(),
-  ) {
+  constructor(batches: readonly StorageBatch<T>[] = [], files = new Map<number, SavedSnapshot>()) {
+    this.files = files;
     this.#flushed = [...batches];
     for (const batch of batches)
       for (const log of [this.#visible, this.durable]) log.submit(batch, 'byReference');

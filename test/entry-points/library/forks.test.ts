@@ -17,12 +17,15 @@ type Carry = (message: Message<Entry>) => Message<Entry>;
 const PIDS = [1, 2, 3];
 
 class Cluster {
+  readonly carry: Carry;
   readonly servers = new Map<number, OmniPaxos<Entry>>();
   readonly storages = new Map<number, MemoryStorage<Entry>>();
   readonly errors: unknown[] = [];
   #count = 0;
 
-  constructor(readonly carry: Carry) {}
+  constructor(carry: Carry) {
+    this.carry = carry;
+  }
 
   start(pid: number, storage = new MemoryStorage<Entry>()) {
     const peers = PIDS.filter((peer) => peer !== pid);

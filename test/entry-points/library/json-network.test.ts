@@ -5,10 +5,18 @@ import { asJson, Network, THREE } from './network.js';
 import type { Sent } from './programs.js';
 
 class Parcel {
-  constructor(readonly sentAt: Date) {}
+  readonly sentAt: Date;
+
+  constructor(sentAt: Date) {
+    this.sentAt = sentAt;
+  }
 }
 class Money {
-  constructor(readonly cents: number) {}
+  readonly cents: number;
+
+  constructor(cents: number) {
+    this.cents = cents;
+  }
   add(cents: number) {
     return new Money(this.cents + cents);
   }

@@ -65,11 +65,13 @@ describe('encodeMessage and MessageReader', () => {
 
 /** Three instances that exchange their messages as bytes. `isCut` isolates one of them. */
 class ByteCluster<T> {
+  private readonly codec;
   readonly servers = new Map<number, { omniPaxos: OmniPaxos<T>; storage: MemoryStorage<T> }>();
   readonly #readers = new Map<string, MessageReader<T>>();
   cutOff: number | undefined;
 
-  constructor(private readonly codec = jsonCodec<T>()) {
+  constructor(codec = jsonCodec<T>()) {
+    this.codec = codec;
     const pids = [1, 2, 3];
     for (const pid of pids) {
       const peers = pids.filter((other) => other !== pid);

@@ -40,6 +40,9 @@ export function collectWarnings(): string[] {
 
 /** One run of one server. Its state is a checksum of all entries. */
 export class Program {
+  readonly cluster: Programs;
+  readonly pid: number;
+  readonly settings: Settings;
   readonly server: NamedOmniPaxos<unknown>;
   readonly storage: Storage<unknown>;
   readonly startIdx: number;
@@ -49,11 +52,10 @@ export class Program {
   gapIdx = 0;
   isReading = true;
 
-  constructor(
-    readonly cluster: Programs,
-    readonly pid: number,
-    readonly settings: Settings,
-  ) {
+  constructor(cluster: Programs, pid: number, settings: Settings) {
+    this.cluster = cluster;
+    this.pid = pid;
+    this.settings = settings;
     const { clusterName, everyEntries, paddingBytes = 0, isJoining = pid > 3 } = settings;
     this.storage = settings.storage ?? new CrashingStorage();
     this.startIdx = this.storage.state().compactedIdx;
@@ -112,6 +114,7 @@ export class Program {
 }
 
 export class Programs {
+  readonly settings: Settings;
   readonly running = new Set<Program>();
   readonly log: string[] = [];
   readonly sums: number[] = [];
@@ -123,7 +126,9 @@ export class Programs {
   readonly #inFlight = new Map<number, Sent[]>();
   #entryCount = 0;
 
-  constructor(readonly settings: Settings = {}) {}
+  constructor(settings: Settings = {}) {
+    this.settings = settings;
+  }
 
   /** Three servers with a leader. */
   static async three(settings: Settings = {}, own: (pid: number) => Settings = () => ({})) {

@@ -47,16 +47,17 @@ describe('a fromIdx beyond the log (Z23)', () => {
 
 describe('a program that applies its items from a queue (Z11)', () => {
   class Queueing {
+    readonly network: Network;
+    readonly pid: number;
+    readonly storage: CrashingStorage<unknown>;
     readonly queue: Decided<unknown>[] = [];
     state: unknown[] = [];
     appliedIdx = 0;
 
-    constructor(
-      readonly network: Network,
-      readonly pid: number,
-      readonly storage: CrashingStorage<unknown>,
-      tellsIdx = true,
-    ) {
+    constructor(network: Network, pid: number, storage: CrashingStorage<unknown>, tellsIdx = true) {
+      this.network = network;
+      this.pid = pid;
+      this.storage = storage;
       const snapshots = {
         save: () => Buffer.from(JSON.stringify(this.state)),
         restore: (bytes: Uint8Array) => (this.state = JSON.parse(Buffer.from(bytes).toString())),

@@ -33,7 +33,11 @@ export function routesOf(transports: Record<string, Transport>): [string, Transp
 }
 
 export class Money {
-  constructor(readonly cents: number) {}
+  readonly cents: number;
+
+  constructor(cents: number) {
+    this.cents = cents;
+  }
   add(cents: number) {
     return new Money(this.cents + cents);
   }

@@ -73,6 +73,7 @@ export class InodeDisk extends MemoryFileSystem {
 }
 
 export class RunningLog {
+  readonly maxHandles;
   readonly disk = new InodeDisk();
   readonly bench: StorageBench;
   log!: Log;
@@ -81,10 +82,8 @@ export class RunningLog {
   #clock!: ClockFile;
 
   /** With 0 handles, the files are not watched, as in the library. */
-  constructor(
-    readonly maxHandles = 100,
-    segmentBytes = 4096,
-  ) {
+  constructor(maxHandles = 100, segmentBytes = 4096) {
+    this.maxHandles = maxHandles;
     this.bench = new StorageBench({ fileSystem: this.disk, logOptions: { segmentBytes } });
   }
 

@@ -40,15 +40,17 @@ const HANDSHAKE_MS = 400;
  * that a busy machine delays, and a test would have to wait for a long timeout.
  */
 class HeldTimers implements Scheduler {
+  readonly heldMs: number;
+  readonly others: Scheduler;
   readonly #waiting = new Set<() => void>();
   readonly defer = (task: () => void): void => {
     nodeScheduler.defer(task);
   };
 
-  constructor(
-    readonly heldMs: number,
-    readonly others: Scheduler,
-  ) {}
+  constructor(heldMs: number, others: Scheduler) {
+    this.heldMs = heldMs;
+    this.others = others;
+  }
 
   after(delayMs: number, task: () => void): Timer {
     if (delayMs !== this.heldMs) return this.others.after(delayMs, task);

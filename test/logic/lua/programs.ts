@@ -63,7 +63,11 @@ export function randomProgram(prng: Prng): string {
 }
 
 class Generator {
-  constructor(private readonly prng: Prng) {}
+  private readonly prng: Prng;
+
+  constructor(prng: Prng) {
+    this.prng = prng;
+  }
 
   /** Replaces each placeholder of a template, such as `$n`, by random source of that kind. */
   private expand(templates: readonly string[], depth: number): string {

@@ -12,13 +12,15 @@ import {
 export class OverBudget extends Error {}
 
 export class CountingMeter implements Meter {
+  private readonly maxWork;
+  private readonly maxBytes;
   work = 0;
   bytes = 0;
 
-  constructor(
-    private readonly maxWork = 10_000_000,
-    private readonly maxBytes = 64 * 2 ** 20,
-  ) {}
+  constructor(maxWork = 10_000_000, maxBytes = 64 * 2 ** 20) {
+    this.maxWork = maxWork;
+    this.maxBytes = maxBytes;
+  }
 
   charge(work: number): void {
     checkAmount(work);

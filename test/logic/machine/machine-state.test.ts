@@ -36,7 +36,11 @@ describe('a definition', () => {
 
   it('may keep class instances, with save and restore', () => {
     class Tally {
-      constructor(public count: number) {}
+      count: number;
+
+      constructor(count: number) {
+        this.count = count;
+      }
     }
     const machine = defineMachine({
       name: 'tally/1',

@@ -74,10 +74,13 @@ export const notes = defineMachine({
 });
 
 class Book {
-  constructor(
-    readonly orders = new Map<number, number>(),
-    public nextId = 1,
-  ) {}
+  readonly orders;
+  nextId;
+
+  constructor(orders = new Map<number, number>(), nextId = 1) {
+    this.orders = orders;
+    this.nextId = nextId;
+  }
 }
 
 /** If the book is forgetful, a restore begins again with the id 1. */

@@ -15,11 +15,13 @@ class Conflict extends Error {
 }
 
 class SeatTaken extends Conflict {
+  readonly holder: { readonly name: string; readonly since: Date };
   override readonly name = 'SeatTaken';
   readonly onRetry = () => undefined;
 
-  constructor(readonly holder: { readonly name: string; readonly since: Date }) {
+  constructor(holder: { readonly name: string; readonly since: Date }) {
     super(`${holder.name} has the seat`);
+    this.holder = holder;
   }
 
   get code(): string {

@@ -17,6 +17,9 @@ const NODE_COUNT = 3;
 
 /** One caller with a session: repeats a request whose outcome is unknown until it is known. */
 class Caller {
+  readonly world: ReplicaWorld;
+  readonly seed: number;
+  readonly prng: Prng;
   acknowledged = 0n;
   /** Negative until the caller has a session. */
   #sessionId = -1;
@@ -24,11 +27,11 @@ class Caller {
   #asked: { readonly node: ReplicaNode; readonly id: number } | undefined;
   #hint = 0;
 
-  constructor(
-    readonly world: ReplicaWorld,
-    readonly seed: number,
-    readonly prng: Prng,
-  ) {}
+  constructor(world: ReplicaWorld, seed: number, prng: Prng) {
+    this.world = world;
+    this.seed = seed;
+    this.prng = prng;
+  }
 
   /** True while the current request may have taken effect without an answer. */
   isUnknown = false;

@@ -8,6 +8,8 @@ import { CurrentDigest } from '../../../src/core/runtime/server/current-digest.j
 
 /** A state with the given number of keys, which counts how often its digest is computed. */
 class State {
+  keyCount: number;
+  readonly valueLength;
   readonly redis = { memoryBytes: 0, usedBytes: 0 };
   appliedIdx = 1;
   isReadable = true;
@@ -15,10 +17,10 @@ class State {
   readonly store = this;
   readonly staged = { usedBytes: 0 };
 
-  constructor(
-    public keyCount: number,
-    readonly valueLength = 0,
-  ) {}
+  constructor(keyCount: number, valueLength = 0) {
+    this.keyCount = keyCount;
+    this.valueLength = valueLength;
+  }
 
   digest(): string {
     this.count += 1;

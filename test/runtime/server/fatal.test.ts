@@ -13,8 +13,11 @@ import { FatalHandler, toFailure } from '../../../src/core/runtime/server/fatal.
 const EMFILE = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
 
 class Exit extends Error {
-  constructor(readonly status: number) {
+  readonly status: number;
+
+  constructor(status: number) {
     super(`exit ${status}`);
+    this.status = status;
   }
 }
 

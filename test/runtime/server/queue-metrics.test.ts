@@ -15,6 +15,7 @@ const SCRAPE_MS = 15_000;
 const HOUR_MS = 3_600_000;
 
 class Leader {
+  readonly showsNames;
   readonly redis = new LocalRedis();
   readonly time = new ManualScheduler();
   isServing = true;
@@ -24,7 +25,8 @@ class Leader {
   watch: QueueWatch;
   #jobCount = 0;
 
-  constructor(readonly showsNames = false) {
+  constructor(showsNames = false) {
+    this.showsNames = showsNames;
     this.watch = this.#newWatch();
   }
 

@@ -15,6 +15,7 @@ export const RESTORE_AGE_MS = 60_000;
 const WALL_MS = 1_000_000;
 
 export class SuccessionWorld {
+  readonly Class: typeof Succession;
   readonly scheduler = new ManualScheduler();
   /** The ids of the old nodes that have stopped serving, and of those that have exited. */
   readonly retiring: number[] = [];
@@ -29,7 +30,9 @@ export class SuccessionWorld {
   >();
 
   /** The class is a parameter, so that the bug bank can pass a mutant. */
-  constructor(readonly Class: typeof Succession) {}
+  constructor(Class: typeof Succession) {
+    this.Class = Class;
+  }
 
   /** One of three members, which listens at `dbPID`. */
   oldNode(pid: number, changes: Partial<SuccessionOptions> = {}): Succession {

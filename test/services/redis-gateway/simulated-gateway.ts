@@ -114,6 +114,9 @@ export class SimulatedCluster {
 }
 
 export class SimulatedGateway {
+  readonly cluster: SimulatedCluster;
+  /** The gateway's process, which a test can stop and resume. */
+  readonly life: Life;
   readonly client: Client;
   readonly gateway: Gateway;
   /** Every request to the cluster, without its retries. */
@@ -125,14 +128,15 @@ export class SimulatedGateway {
   intercept: (request: Request) => OmnikvError | undefined = () => undefined;
 
   constructor(
-    readonly cluster: SimulatedCluster,
-    /** The gateway's process, which a test can stop and resume. */
-    readonly life: Life,
+    cluster: SimulatedCluster,
+    life: Life,
     options: Pick<
       GatewayProcessOptions,
       'id' | 'prng' | 'limits' | 'clusterMode' | 'crowdPolicy' | 'clientIdBase'
     >,
   ) {
+    this.cluster = cluster;
+    this.life = life;
     const { client, gateway } = startGatewayProcess({
       ...options,
       world: cluster.world,

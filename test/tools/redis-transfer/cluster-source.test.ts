@@ -15,16 +15,18 @@ import {
 
 /** A primary with one key, which has the node's name. */
 class Node {
+  readonly name: string;
+  slots: string;
   epoch = 1;
   library = '#!lua name=shop\n-- 1';
   isDown = false;
   onScan = (): void => undefined;
   rejection: RejectionError | undefined;
 
-  constructor(
-    readonly name: string,
-    public slots: string,
-  ) {}
+  constructor(name: string, slots: string) {
+    this.name = name;
+    this.slots = slots;
+  }
 
   answer([command, word]: Arguments): Answer {
     if (command === 'CLUSTER')

@@ -37,6 +37,7 @@ interface Arrival {
 
 /** Nodes that send numbered frames of various lengths, and read what comes through real readers. */
 class World {
+  readonly pids: readonly number[];
   readonly queue = new EventQueue();
   readonly network: SimulatedNetwork;
   readonly arrivals: Arrival[] = [];
@@ -46,11 +47,8 @@ class World {
   readonly #prng: Prng;
   #sent = 0;
 
-  constructor(
-    seed: string,
-    readonly pids: readonly number[],
-    plan: Partial<NetworkPlan> = {},
-  ) {
+  constructor(seed: string, pids: readonly number[], plan: Partial<NetworkPlan> = {}) {
+    this.pids = pids;
     this.#prng = new Prng(seed);
     this.network = new SimulatedNetwork({
       pids,

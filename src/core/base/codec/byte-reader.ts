@@ -21,13 +21,15 @@ import type { SlabCopies } from './slab-copies.js';
 export type BytesAs = 'copies' | 'views' | Pick<SlabCopies, 'copy'>;
 
 export class ByteReader {
+  readonly source: Uint8Array;
+  readonly bytesAs: BytesAs;
   #position = 0;
   #buffer: Uint8Array | undefined;
 
-  constructor(
-    readonly source: Uint8Array,
-    readonly bytesAs: BytesAs = 'copies',
-  ) {}
+  constructor(source: Uint8Array, bytesAs: BytesAs = 'copies') {
+    this.source = source;
+    this.bytesAs = bytesAs;
+  }
 
   get remainingBytes(): number {
     return this.source.length - this.#position;

@@ -4,14 +4,13 @@
  */
 
 export class DecodeFailure extends Error {
+  readonly kind: 'malformed' | 'unsupported';
   override readonly name = 'DecodeFailure';
 
   /** Input is `unsupported` if it has a code or a version that a later omnikv may have defined. */
-  constructor(
-    message: string,
-    readonly kind: 'malformed' | 'unsupported' = 'malformed',
-  ) {
+  constructor(message: string, kind: 'malformed' | 'unsupported' = 'malformed') {
     super(message);
+    this.kind = kind;
   }
 }
 

@@ -68,13 +68,15 @@ export class LinkProbe {
 
 /** The answering end of a probed connection. */
 export class ProbeResponder {
+  private readonly socket: ProbedSocket;
+  private readonly intervalMs: number;
+  private readonly clock: Clock;
   #answeredAtMs: number;
 
-  constructor(
-    private readonly socket: ProbedSocket,
-    private readonly intervalMs: number,
-    private readonly clock: Clock,
-  ) {
+  constructor(socket: ProbedSocket, intervalMs: number, clock: Clock) {
+    this.socket = socket;
+    this.intervalMs = intervalMs;
+    this.clock = clock;
     this.#answeredAtMs = clock.nowMs();
   }
 

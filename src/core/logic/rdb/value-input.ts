@@ -22,6 +22,8 @@ export interface Origin {
 const MAX_PACKED_BYTES = 2 * MAX_STREAM_ENTRY_BYTES;
 
 export class ValueInput {
+  readonly cursor: Cursor;
+  readonly origin: Origin;
   /** Why the value cannot be stored. The reader still finds its end, so that the next key can be. */
   obstacle: string | undefined;
   /** Whether the value is invalid, and not merely unsupported. */
@@ -30,10 +32,10 @@ export class ValueInput {
   loss: string | undefined;
   hasExpiredElements = false;
 
-  constructor(
-    readonly cursor: Cursor,
-    readonly origin: Origin,
-  ) {}
+  constructor(cursor: Cursor, origin: Origin) {
+    this.cursor = cursor;
+    this.origin = origin;
+  }
 
   /** Reads a string, field or element. */
   element(): ByteString {

@@ -27,7 +27,11 @@ export interface Sender {
 
 /** A connection to a cluster. The `Kv` handle, the CLI and the admin code all send through it. */
 export class Client {
-  constructor(readonly sender: Sender) {}
+  readonly sender: Sender;
+
+  constructor(sender: Sender) {
+    this.sender = sender;
+  }
 
   /**
    * Sends a request, following redirects and retrying until the deadline. The caller must not

@@ -20,13 +20,15 @@ interface ObservedReadRound {
 }
 
 export class ReadRoundCheck {
+  readonly queue: EventQueue;
+  readonly tickMs: number;
   /** The latest round of each node, which covers its earlier ones. */
   readonly #rounds = new Map<number, ObservedReadRound>();
 
-  constructor(
-    readonly queue: EventQueue,
-    readonly tickMs: number,
-  ) {}
+  constructor(queue: EventQueue, tickMs: number) {
+    this.queue = queue;
+    this.tickMs = tickMs;
+  }
 
   onSend(node: SimulatedNode, { to, body }: Message<Uint8Array>): void {
     if (body.kind !== 'readRequest') return;

@@ -29,14 +29,13 @@ function textOf(stored: StoredKey): string {
 
 /** A directory and its model. With few distinct hashes, equal ones span several blocks. */
 class Subject {
+  readonly prng: Prng;
   readonly directory = new KeyDirectory();
   readonly model = new Map<string, StoredEntry>();
   readonly #hashCount: number;
 
-  constructor(
-    readonly prng: Prng,
-    seed: number,
-  ) {
+  constructor(prng: Prng, seed: number) {
+    this.prng = prng;
     this.#hashCount = [3, 500, 2 ** 30][seed % 3]!;
   }
 

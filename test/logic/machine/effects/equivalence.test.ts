@@ -18,10 +18,12 @@ function apply(state: object, seed: number): string {
 
 /** Runs commands on real objects, and undoes one by running the earlier ones again. */
 class Model {
+  readonly seed: number;
   state: object;
   readonly #successes: number[] = [];
 
-  constructor(readonly seed: number) {
+  constructor(seed: number) {
+    this.seed = seed;
     this.state = randomState(seed);
   }
 

@@ -55,12 +55,14 @@ export function dump(root: unknown, showsLocks = true): string {
 }
 
 class Command {
+  readonly state: object;
+  readonly draw: Draw;
   readonly seen: unknown[] = [];
 
-  constructor(
-    readonly state: object,
-    readonly draw: Draw,
-  ) {}
+  constructor(state: object, draw: Draw) {
+    this.state = state;
+    this.draw = draw;
+  }
 
   pick<Item>(items: readonly Item[]): Item {
     return items[this.draw(items.length || 1)]!;

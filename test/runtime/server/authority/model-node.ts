@@ -52,16 +52,18 @@ interface Process {
 }
 
 export class ModelNode {
+  readonly pid: number;
+  readonly host: ModelHost;
+  readonly world: Surroundings;
   /** The index of the last entry that the node has applied. */
   appliedIdx = 0;
   process: Process | undefined;
   readonly nodeFile: string;
 
-  constructor(
-    readonly pid: number,
-    readonly host: ModelHost,
-    readonly world: Surroundings,
-  ) {
+  constructor(pid: number, host: ModelHost, world: Surroundings) {
+    this.pid = pid;
+    this.host = host;
+    this.world = world;
     this.nodeFile = `/node${pid}/node.pem`;
   }
 

@@ -5,23 +5,21 @@ import { OmnikvError, type OmnikvErrorOptions } from '../../../base/errors.js';
 import { systemError } from '../../../base/system-error.js';
 
 export class DamageError extends OmnikvError {
-  constructor(
-    file: string,
-    readonly offset: number,
-    what: string,
-    options?: OmnikvErrorOptions,
-  ) {
+  readonly offset: number;
+
+  constructor(file: string, offset: number, what: string, options?: OmnikvErrorOptions) {
     super('OMNIKV_CORRUPT_DATA', `${file} at offset ${offset}: ${what}`, options);
+    this.offset = offset;
   }
 }
 
 /** The log is valid, but ends before the point that its LOCK file has noted (D50). */
 export class ShortLogError extends OmnikvError {
-  constructor(
-    message: string,
-    readonly offset = 0,
-  ) {
+  readonly offset;
+
+  constructor(message: string, offset = 0) {
     super('OMNIKV_CORRUPT_DATA', message);
+    this.offset = offset;
   }
 }
 

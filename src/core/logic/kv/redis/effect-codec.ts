@@ -46,14 +46,18 @@ const EVICTED = 2;
 const SPLICE_TAG = 15;
 
 class LongSet {
+  readonly db: number;
+  readonly key: ByteString;
+  readonly view: Uint8Array;
+  readonly keepsTtl: boolean;
   readonly kind = 'set';
 
-  constructor(
-    readonly db: number,
-    readonly key: ByteString,
-    readonly view: Uint8Array,
-    readonly keepsTtl: boolean,
-  ) {}
+  constructor(db: number, key: ByteString, view: Uint8Array, keepsTtl: boolean) {
+    this.db = db;
+    this.key = key;
+    this.view = view;
+    this.keepsTtl = keepsTtl;
+  }
 
   get value(): ByteString {
     return readByteString(this.view);

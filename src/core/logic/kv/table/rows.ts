@@ -65,6 +65,7 @@ export interface RowKeeper {
 }
 
 export class Rows implements RowSource {
+  readonly hashSeed;
   readonly #pages: Page[] = [];
   /** The keys that do not fit their records, in pages that are allocated on first use. */
   readonly #keys: ((string | undefined)[] | undefined)[] = [];
@@ -90,7 +91,9 @@ export class Rows implements RowSource {
    */
   minVersion = 0;
 
-  constructor(readonly hashSeed = DEFAULT_HASH_SEED) {}
+  constructor(hashSeed = DEFAULT_HASH_SEED) {
+    this.hashSeed = hashSeed;
+  }
 
   /** The UTF-8 size of all keys. */
   get keyBytes(): number {

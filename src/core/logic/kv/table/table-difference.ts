@@ -69,15 +69,15 @@ export interface ReplacedTables {
 
 /** Lists the deletes and then the puts, each in row order, which is the same on all nodes. */
 export class TableDifference {
+  readonly index: number;
+  readonly heldBytes: number;
   readonly #tables: ReplacedTables;
   #position = 0;
 
   /** `index` is that of the entry. `heldBytes` is the size of a dropped table that this keeps alive. */
-  constructor(
-    readonly index: number,
-    readonly heldBytes: number,
-    tables: ReplacedTables,
-  ) {
+  constructor(index: number, heldBytes: number, tables: ReplacedTables) {
+    this.index = index;
+    this.heldBytes = heldBytes;
     this.#tables = tables;
   }
 

@@ -113,10 +113,13 @@ function unpack(bytes: string, limit: number, offset: number): Value[] {
 }
 
 class Unpacker {
-  constructor(
-    private readonly bytes: string,
-    public at: number,
-  ) {}
+  private readonly bytes: string;
+  at: number;
+
+  constructor(bytes: string, at: number) {
+    this.bytes = bytes;
+    this.at = at;
+  }
 
   value(): Value {
     charge(2);

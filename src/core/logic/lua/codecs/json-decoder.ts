@@ -45,16 +45,18 @@ export function decodeJson(text: string, settings: DecoderSettings): Value {
 }
 
 class Decoder {
+  private readonly text: string;
+  private readonly settings: DecoderSettings;
   private at = 0;
   private token = '';
   private tokenStart = 0;
   /** The value of the current token, or undefined if it is no string, number or literal. */
   private scalar: Value;
 
-  constructor(
-    private readonly text: string,
-    private readonly settings: DecoderSettings,
-  ) {}
+  constructor(text: string, settings: DecoderSettings) {
+    this.text = text;
+    this.settings = settings;
+  }
 
   document(): Value {
     this.advance();

@@ -34,9 +34,12 @@ export function encodeJson(value: Value, settings: EncoderSettings): string {
 }
 
 class Encoder {
+  private readonly settings: EncoderSettings;
   readonly output = new StringBuilder();
 
-  constructor(private readonly settings: EncoderSettings) {}
+  constructor(settings: EncoderSettings) {
+    this.settings = settings;
+  }
 
   value(value: Value, depth: number): void {
     if (typeof value === 'string') this.string(value);

@@ -21,17 +21,19 @@ const MAX_TREE_DEPTH = 500;
 const FRAMES_PER_CALL = 1;
 
 export class Context {
+  readonly chunk: Chunk;
+  /** Compiles an expression. It is passed in because expressions and statements contain each other. */
+  private readonly compileExpression: (node: Expression, context: Context) => Evaluate;
   /** The number of nodes in the current block, without those of nested blocks. */
   nodeCount = 0;
   private depth = 0;
   private functionDepth = 0;
   private line = 1;
 
-  constructor(
-    readonly chunk: Chunk,
-    /** Compiles an expression. It is passed in because expressions and statements contain each other. */
-    private readonly compileExpression: (node: Expression, context: Context) => Evaluate,
-  ) {}
+  constructor(chunk: Chunk, compileExpression: (node: Expression, context: Context) => Evaluate) {
+    this.chunk = chunk;
+    this.compileExpression = compileExpression;
+  }
 
   expression(node: Expression): Evaluate {
     if ('line' in node) this.line = node.line;

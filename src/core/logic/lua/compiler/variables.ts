@@ -19,7 +19,11 @@ export type Store = (frame: Frame, value: Value) => undefined;
  * a string in a loop would be charged quadratically.
  */
 export class GrowingString {
-  constructor(public text: string) {}
+  text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
 }
 
 export function slotOf(variable: Variable): number {

@@ -49,17 +49,15 @@ function isInClass(byte: number, letter: number): boolean {
 
 /** In the methods, `at` is a position in the subject, and `item` is a position in the pattern. */
 export class Matcher {
+  private readonly subject: string;
   readonly isAnchored: boolean;
   private readonly pattern: string;
   private readonly starts: number[] = [];
   private readonly lengths: number[] = [];
   private captureCount = 0;
 
-  constructor(
-    private readonly subject: string,
-    pattern: string,
-    canAnchor: boolean,
-  ) {
+  constructor(subject: string, pattern: string, canAnchor: boolean) {
+    this.subject = subject;
     charge(36);
     this.pattern = beforeZero(pattern);
     this.isAnchored = canAnchor && pattern.startsWith('^');

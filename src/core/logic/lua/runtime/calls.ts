@@ -25,10 +25,13 @@ const CALL = fieldOf('__call');
 
 /** A function returns this to have its caller run another function in its place. */
 export class TailCall {
-  constructor(
-    readonly prototype: Prototype,
-    readonly frame: Frame,
-  ) {}
+  readonly prototype: Prototype;
+  readonly frame: Frame;
+
+  constructor(prototype: Prototype, frame: Frame) {
+    this.prototype = prototype;
+    this.frame = frame;
+  }
 }
 
 /** The callee may keep or change `args`. `variable` describes the callee for an error message. */

@@ -62,11 +62,14 @@ export function siteAt(level: number): Site {
 
 /** An error that `pcall` can catch. It is no `Error`, whose stack trace would cost microseconds. */
 export class LuaError {
-  constructor(
-    readonly value: Value,
-    /** The innermost place in Lua code at the time of the error. */
-    readonly site: Site,
-  ) {}
+  readonly value: Value;
+  /** The innermost place in Lua code at the time of the error. */
+  readonly site: Site;
+
+  constructor(value: Value, site: Site) {
+    this.value = value;
+    this.site = site;
+  }
 }
 
 export function raise(value: Value, site: Site = NATIVE_SITE): never {

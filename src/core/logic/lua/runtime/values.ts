@@ -41,12 +41,20 @@ export interface Prototype {
 }
 
 export class LuaFunction {
+  readonly code: Prototype | Native;
+  readonly upvalues: unknown[];
+  /** Replaces the strings that a native function holds by equal ones. */
+  readonly replaceHeld: ((replace: (text: string) => string) => void) | undefined;
+
   constructor(
-    readonly code: Prototype | Native,
-    readonly upvalues: unknown[] = NO_VALUES,
-    /** Replaces the strings that a native function holds by equal ones. */
-    readonly replaceHeld?: (replace: (text: string) => string) => void,
-  ) {}
+    code: Prototype | Native,
+    upvalues: unknown[] = NO_VALUES,
+    replaceHeld?: (replace: (text: string) => string) => void,
+  ) {
+    this.code = code;
+    this.upvalues = upvalues;
+    this.replaceHeld = replaceHeld;
+  }
 }
 
 export function isTruthy(value: Value): boolean {
@@ -100,6 +108,7 @@ function arrayBytes(length: number): number {
  * cost of colliding keys from the meter. No method consults the metatable or `isReadOnly`.
  */
 export class LuaTable {
+  private array: Value[];
   metatable: LuaTable | undefined = undefined;
   isReadOnly = false;
   private nodes: Value[] = NO_VALUES;
@@ -109,10 +118,8 @@ export class LuaTable {
   private run = journal.run;
 
   /** The table keeps `array` as the values of the keys 1, 2 and so on. */
-  constructor(
-    private array: Value[] = NO_VALUES,
-    fieldCount = 0,
-  ) {
+  constructor(array: Value[] = NO_VALUES, fieldCount = 0) {
+    this.array = array;
     allocate(array === NO_VALUES ? TABLE_BYTES : TABLE_BYTES + arrayBytes(array.length));
     if (fieldCount > 0) this.allocateNodes(fieldCount);
   }

@@ -39,13 +39,14 @@ const PLAIN_IN_BRACKETS = /[^\]\n\r]*/y;
 const DECIMAL_ESCAPE = /\d{1,3}/y;
 
 export class Lexer {
+  private readonly source: string;
+  private readonly chunk: Chunk;
   private at = 0;
   private line = 1;
 
-  constructor(
-    private readonly source: string,
-    private readonly chunk: Chunk,
-  ) {
+  constructor(source: string, chunk: Chunk) {
+    this.source = source;
+    this.chunk = chunk;
     chargeScan(source.length);
     allocateString(source.length);
   }

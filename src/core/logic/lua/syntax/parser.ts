@@ -36,6 +36,7 @@ export function parse(source: string, chunk: Chunk): FunctionNode {
 }
 
 class Parser {
+  private readonly lexer: Lexer;
   private token: Token;
   private lookahead: Token | undefined;
   /** The line of the last token that was consumed. */
@@ -43,7 +44,8 @@ class Parser {
   private level = 0;
   private scope: FunctionScope;
 
-  constructor(private readonly lexer: Lexer) {
+  constructor(lexer: Lexer) {
+    this.lexer = lexer;
     this.token = lexer.next();
     this.scope = new FunctionScope(undefined, 0, (message) => lexer.fail(message));
   }

@@ -7,6 +7,9 @@ const MAX_LOCALS = 200;
 const MAX_UPVALUES = 60;
 
 export class FunctionScope {
+  readonly parent: FunctionScope | undefined;
+  private readonly line: number;
+  private readonly fail: (message: string) => never;
   readonly captures: (Local | Upvalue)[] = [];
   /** The most local variables that were visible at once. */
   localCount = 0;
@@ -15,11 +18,11 @@ export class FunctionScope {
   usesVararg = false;
   private readonly visible: Variable[] = [];
 
-  constructor(
-    readonly parent: FunctionScope | undefined,
-    private readonly line: number,
-    private readonly fail: (message: string) => never,
-  ) {}
+  constructor(parent: FunctionScope | undefined, line: number, fail: (message: string) => never) {
+    this.parent = parent;
+    this.line = line;
+    this.fail = fail;
+  }
 
   declare(name: string): Variable {
     const index = this.visible.length;

@@ -17,9 +17,12 @@ export function proxyOf(draft: Draft): object {
 }
 
 class Traps {
+  readonly draft: Draft;
   /** A row of primitives has no child to report, and is read much faster without this trap. */
   get: typeof getTrap | undefined;
-  constructor(readonly draft: Draft) {}
+  constructor(draft: Draft) {
+    this.draft = draft;
+  }
 
   watchReads(): void {
     this.get = getTrap;

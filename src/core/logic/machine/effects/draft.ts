@@ -45,6 +45,11 @@ const MAX_SPLICES = 64;
 export const draftsByView = new WeakMap<object, Draft>();
 
 export class Draft {
+  readonly owner: DraftOwner;
+  readonly stored: object;
+  readonly kind: string;
+  /** A real object with the current content, whose children are views. */
+  readonly target: object;
   /** What `apply` sees: a proxy of the target for an object or an array, and else the target. */
   view: object;
   /** Where the stored object was last seen. This is a hint, which `Locator` verifies. */
@@ -63,13 +68,11 @@ export class Draft {
   /** The handler of the view, if that is a proxy. */
   traps: { watchReads(): void } | undefined;
 
-  constructor(
-    readonly owner: DraftOwner,
-    readonly stored: object,
-    readonly kind: string,
-    /** A real object with the current content, whose children are views. */
-    readonly target: object,
-  ) {
+  constructor(owner: DraftOwner, stored: object, kind: string, target: object) {
+    this.owner = owner;
+    this.stored = stored;
+    this.kind = kind;
+    this.target = target;
     this.view = target;
     if (kind === 'Array') this.isSparse = hasHoles(stored as unknown[]);
   }

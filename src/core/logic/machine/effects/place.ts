@@ -2,18 +2,27 @@ import { stepOf } from '../not-data.js';
 
 /** An object of a patch. For a stored one, this tells how to find it in the state before the patch. */
 export class Place {
+  /** Undefined for a new object. */
+  readonly stored: object | undefined;
+  /** Undefined for the holder of the state. */
+  readonly parent: Place | undefined;
+  /** The key in the parent, which is a `Place` if it is an object. For `key`, a position. */
+  readonly key: unknown | undefined;
+  readonly code: 'at' | 'key';
   /** The object's number in the patch, once it has one. */
   number: number | undefined;
 
   constructor(
-    /** Undefined for a new object. */
-    readonly stored: object | undefined,
-    /** Undefined for the holder of the state. */
-    readonly parent?: Place,
-    /** The key in the parent, which is a `Place` if it is an object. For `key`, a position. */
-    readonly key?: unknown,
-    readonly code: 'at' | 'key' = 'at',
-  ) {}
+    stored: object | undefined,
+    parent?: Place,
+    key?: unknown,
+    code: 'at' | 'key' = 'at',
+  ) {
+    this.stored = stored;
+    this.parent = parent;
+    this.key = key;
+    this.code = code;
+  }
 
   /** The accesses that lead here from the state, for an error message. */
   get path(): string {

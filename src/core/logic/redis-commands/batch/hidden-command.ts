@@ -25,15 +25,19 @@ const OLDER_LEADER =
   'the leader runs an older omnikv. Install this version on every node; for the next step, run: omnikv status';
 
 export class HiddenCommand<Args extends Words = never, Value = unknown> {
+  readonly access: 'read' | 'write';
+  readonly name: string;
   readonly arity: number;
   readonly #valueOf: (answer: Answer) => Value;
 
   constructor(
-    readonly access: 'read' | 'write',
-    readonly name: string,
+    access: 'read' | 'write',
+    name: string,
     signature: Signature<Args>,
     valueOf: (answer: Answer) => Value,
   ) {
+    this.access = access;
+    this.name = name;
     this.arity = signature.arity;
     this.#valueOf = valueOf;
   }

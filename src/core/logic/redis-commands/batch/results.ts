@@ -38,9 +38,12 @@ export type UnitResult = {
   );
 
 class ReplyInPieces {
+  readonly pieces: readonly Uint8Array[];
   readonly kind = 'reply';
 
-  constructor(readonly pieces: readonly Uint8Array[]) {}
+  constructor(pieces: readonly Uint8Array[]) {
+    this.pieces = pieces;
+  }
 
   get reply(): ByteString {
     return this.pieces.map((piece) => readByteString(piece)).join('');

@@ -25,8 +25,11 @@ export interface Turn {
 
 /** Stops a unit that must run again when its turn has come. */
 export class OutOfTurn extends Error {
-  constructor(readonly turn: Turn) {
+  readonly turn: Turn;
+
+  constructor(turn: Turn) {
     super('the variables are in use');
+    this.turn = turn;
   }
 }
 

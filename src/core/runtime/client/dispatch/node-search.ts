@@ -9,15 +9,14 @@ const GRACE_MS = 2_000;
  * version.
  */
 export class NodeSearch {
+  readonly refusal: Refusal;
   readonly #rejecting = new Set<number>();
   readonly #askedThisRound = new Set<number>();
   readonly #endsAtMs: number;
 
   /** The call ends with `refusal` if no node serves it. */
-  constructor(
-    readonly refusal: Refusal,
-    nowMs: number,
-  ) {
+  constructor(refusal: Refusal, nowMs: number) {
+    this.refusal = refusal;
     this.#endsAtMs = nowMs + GRACE_MS;
   }
 

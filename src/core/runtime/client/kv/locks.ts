@@ -14,6 +14,8 @@ import { throwForProgram, wrongCall } from './program-error.js';
 export const DEFAULT_LOCK_TTL_MS = 10_000;
 
 export class HeldLock implements Lock {
+  readonly name: string;
+  readonly ticket: number;
   /** `fence` is a property of each instance, so that a copy such as `{ ...lock }` has it too. */
   static readonly #FENCE: PropertyDescriptor = {
     enumerable: true,
@@ -34,10 +36,12 @@ export class HeldLock implements Lock {
 
   constructor(
     claim: Claim,
-    readonly name: string,
-    readonly ticket: number,
+    name: string,
+    ticket: number,
     { fence, claims }: { readonly fence: number; readonly claims: Pick<Claims, 'isClosed'> },
   ) {
+    this.name = name;
+    this.ticket = ticket;
     this.#claim = claim;
     this.#fence = fence;
     this.#claims = claims;

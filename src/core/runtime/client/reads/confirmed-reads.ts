@@ -95,18 +95,21 @@ interface ReadCall {
 
 /** One read, with the confirmations that were requested for it alone. */
 class OpenRead {
+  readonly sender: Sender;
+  readonly ports: Ports;
+  readonly followers: ChosenFollowers;
+  readonly call: ReadCall;
   readonly #startedAtMs: number;
   #missingCount: number;
   #hasFollowerFailed = false;
   /** The leader's answer, while it waits for the followers. */
   #held: { readonly answer: Answer; readonly sinceMs: number; readonly timer: Timer } | undefined;
 
-  constructor(
-    readonly sender: Sender,
-    readonly ports: Ports,
-    readonly followers: ChosenFollowers,
-    readonly call: ReadCall,
-  ) {
+  constructor(sender: Sender, ports: Ports, followers: ChosenFollowers, call: ReadCall) {
+    this.sender = sender;
+    this.ports = ports;
+    this.followers = followers;
+    this.call = call;
     this.#startedAtMs = ports.clock.nowMs();
     this.#missingCount = followers.pids.length;
   }

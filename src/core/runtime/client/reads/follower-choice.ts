@@ -20,15 +20,18 @@ const QUERY_MS = 2_000;
 
 /** The followers that form an accept quorum together with the leader of `ballot`. */
 export class ChosenFollowers {
+  readonly ballot: string;
+  readonly pids: readonly number[];
+  /** How long the leader's round took in the race, as the client saw it. */
+  readonly ordinaryReadMs: number;
   isDropped = false;
   #lateCount = 0;
 
-  constructor(
-    readonly ballot: string,
-    readonly pids: readonly number[],
-    /** How long the leader's round took in the race, as the client saw it. */
-    readonly ordinaryReadMs: number,
-  ) {}
+  constructor(ballot: string, pids: readonly number[], ordinaryReadMs: number) {
+    this.ballot = ballot;
+    this.pids = pids;
+    this.ordinaryReadMs = ordinaryReadMs;
+  }
 
   drop(): void {
     this.isDropped = true;

@@ -51,12 +51,15 @@ interface Service {
 }
 
 export class JobCheck {
+  readonly marks: MarkCounter;
   /** The command that stores each job. */
   readonly pushes = new Map<string, Call>();
   readonly pops: Pop[] = [];
   readonly #services: Service[] = [];
 
-  constructor(readonly marks: MarkCounter) {}
+  constructor(marks: MarkCounter) {
+    this.marks = marks;
+  }
 
   /** No pop may have ended without a job since the push, because the others would then move up. */
   onServed(pops: readonly Call[], jobs: readonly string[]): void {

@@ -36,12 +36,15 @@ interface LoggedMessage extends Publication {
 }
 
 export class SubscriptionCheck {
+  readonly marks: MarkCounter;
   readonly publications = new Map<string, Publication>();
   /** The reads of `VERSION_KEY`. */
   readonly reads: Call[] = [];
   readonly #subscriptions: Subscription[] = [];
 
-  constructor(readonly marks: MarkCounter) {}
+  constructor(marks: MarkCounter) {
+    this.marks = marks;
+  }
 
   add(subscribe: Call, channels: readonly string[]): Subscription {
     const subscription = { subscribe, channels, received: [] };

@@ -34,11 +34,14 @@ interface State {
 }
 
 export class TransferCheck {
+  readonly marks: MarkCounter;
   readonly transfers = new Map<string, Transfer>();
   /** The reads of all balances. */
   readonly reads: Call[] = [];
 
-  constructor(readonly marks: MarkCounter) {}
+  constructor(marks: MarkCounter) {
+    this.marks = marks;
+  }
 
   check(log: DecidedLog): void {
     const states = this.#replay(log);

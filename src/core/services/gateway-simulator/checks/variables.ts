@@ -16,11 +16,14 @@ import { describeCall, type Call } from '../process/connection.js';
 type Reply = readonly [stored: number, derived: number, start: number, loadCount: number];
 
 export class VariableCheck {
+  readonly marks: MarkCounter;
   readonly calls: Call[] = [];
   /** The writes during which no leader became ready, each with the time at which the last one did. */
   readonly steadyWrites = new Map<Call, number>();
 
-  constructor(readonly marks: MarkCounter) {}
+  constructor(marks: MarkCounter) {
+    this.marks = marks;
+  }
 
   check(): void {
     const starts = new Map<string, number>();

@@ -13,6 +13,10 @@ import type { CommandLine } from '../process/resp.js';
 const RECONNECT_MS = 20;
 
 export class Application {
+  readonly loop: EventLoop;
+  readonly fleet: GatewayFleet;
+  readonly plan: GatewayPlan;
+  readonly prng: Prng;
   readonly connections: Connection[] = [];
   /** The clients finish what they have begun, and begin nothing else. */
   isStopping = false;
@@ -20,12 +24,11 @@ export class Application {
   #runningCount = 0;
   #idCount = 0;
 
-  constructor(
-    readonly loop: EventLoop,
-    readonly fleet: GatewayFleet,
-    readonly plan: GatewayPlan,
-    readonly prng: Prng,
-  ) {
+  constructor(loop: EventLoop, fleet: GatewayFleet, plan: GatewayPlan, prng: Prng) {
+    this.loop = loop;
+    this.fleet = fleet;
+    this.plan = plan;
+    this.prng = prng;
     this.life = loop.startLife();
   }
 

@@ -28,6 +28,8 @@ export interface Call {
 }
 
 export class Connection {
+  readonly name: string;
+  readonly process: ObservedGateway;
   readonly calls: Call[] = [];
   /** The side that ended the connection, or the death of the gateway. */
   endedBy: 'client' | 'gateway' | 'death' | undefined;
@@ -42,11 +44,9 @@ export class Connection {
   readonly #unread: (readonly Call[] | null)[] = [];
   #answeredCount = 0;
 
-  constructor(
-    readonly name: string,
-    readonly process: ObservedGateway,
-    loop: EventLoop,
-  ) {
+  constructor(name: string, process: ObservedGateway, loop: EventLoop) {
+    this.name = name;
+    this.process = process;
     this.#loop = loop;
     const parser = new ReplyParser({
       onReply: (reply) => this.#onReply(reply),

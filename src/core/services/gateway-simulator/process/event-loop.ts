@@ -15,10 +15,13 @@ import type { World } from '../../../tools/simulator/world.js';
 const STEP_US = 2 ** -20;
 
 export class EventLoop {
+  readonly world: World;
   #hasWoken = false;
   #lastMomentUs = 0;
 
-  constructor(readonly world: World) {}
+  constructor(world: World) {
+    this.world = world;
+  }
 
   /** Returns the true time, increased just enough to give all calls an order. */
   nextMomentUs(): number {

@@ -8,14 +8,20 @@ export const FIRST_WAVE = 2;
 
 /** The lines that must be served before a run of commands. */
 export class LinesAhead {
+  readonly lastTicket: number;
   count = 0;
   onServed: (() => void) | undefined;
 
   /** The run follows only the moves of waiters up to `lastTicket`, or a ring could hold it forever. */
-  constructor(readonly lastTicket: number) {}
+  constructor(lastTicket: number) {
+    this.lastTicket = lastTicket;
+  }
 }
 
 export class Line {
+  readonly db: number;
+  readonly key: ByteString;
+  readonly want: string;
   waiters = new Set<Waiter>();
   /** The number of waiters with an open attempt, which may be for another of their keys. */
   openCount = 0;
@@ -29,11 +35,11 @@ export class Line {
   #lastTicket = 0;
   #isSorted = true;
 
-  constructor(
-    readonly db: number,
-    readonly key: ByteString,
-    readonly want: string,
-  ) {}
+  constructor(db: number, key: ByteString, want: string) {
+    this.db = db;
+    this.key = key;
+    this.want = want;
+  }
 
   get isDue(): boolean {
     return this.changedIdx >= this.checkedIdx;

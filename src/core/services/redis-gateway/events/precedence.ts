@@ -19,12 +19,15 @@ const PATTERN_PREFIX_BYTES = 16;
 const ALL_TOPICS = 'topics';
 
 export class Precedence {
+  readonly onLeft: () => void;
   /** The tickets of the unfinished commands for each subject, oldest first. */
   readonly #tickets = new Map<string, Set<number>>();
   #lastTicket = 0;
 
   /** `onLeft` is called whenever a command has finished. */
-  constructor(readonly onLeft: () => void) {}
+  constructor(onLeft: () => void) {
+    this.onLeft = onLeft;
+  }
 
   get isEmpty(): boolean {
     return this.#tickets.size === 0;

@@ -29,6 +29,8 @@ export interface Delivery {
 }
 
 export class Topic {
+  readonly kind: TopicKind;
+  readonly name: ByteString;
   /** The index from which each subscriber gets messages. It is infinite until the confirmation. */
   readonly subscribers = new Map<Subscriber, number>();
   /** How many unanswered SUBSCRIBE commands of each client name the topic. Its rights may be unchecked. */
@@ -40,10 +42,9 @@ export class Topic {
   readonly glob: Glob | undefined;
   readonly mayGetNotifications: boolean;
 
-  constructor(
-    readonly kind: TopicKind,
-    readonly name: ByteString,
-  ) {
+  constructor(kind: TopicKind, name: ByteString) {
+    this.kind = kind;
+    this.name = name;
     this.glob = kind === 'pattern' ? new Glob(name) : undefined;
     this.mayGetNotifications = mayGetNotifications(kind, name);
   }

@@ -47,6 +47,7 @@ export interface Newcomer {
 }
 
 export class Waiters implements WaiterHost, KeyListener {
+  readonly batcher: Batcher;
   readonly scheduler: Scheduler;
   readonly #changes: KeyChanges;
   /** The lines by database, key and want. */
@@ -62,10 +63,8 @@ export class Waiters implements WaiterHost, KeyListener {
   );
   #ticketCount = 0;
 
-  constructor(
-    cluster: Cluster,
-    readonly batcher: Batcher,
-  ) {
+  constructor(cluster: Cluster, batcher: Batcher) {
+    this.batcher = batcher;
     this.scheduler = cluster.ports.scheduler;
     this.#changes = new KeyChanges(cluster, this);
   }

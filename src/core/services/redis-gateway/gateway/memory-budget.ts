@@ -31,11 +31,14 @@ export interface MemoryUser {
  * use, oldest holder first.
  */
 class Ledger {
+  private readonly reservedBytes: number;
   readonly holders = new Map<MemoryUser, { bytes: number; user: number }>();
   totalBytes = 0;
   readonly #userBytes = new Map<number, number>();
 
-  constructor(private readonly reservedBytes: number) {}
+  constructor(reservedBytes: number) {
+    this.reservedBytes = reservedBytes;
+  }
 
   bytesOf(user: number): number {
     return this.#userBytes.get(user) ?? 0;

@@ -83,7 +83,11 @@ export const NO_REPLY = Symbol('no reply');
 
 /** A reply that a command has encoded itself, in the protocol of its connection. */
 export class Encoded {
-  constructor(readonly bytes: ByteString) {}
+  readonly bytes: ByteString;
+
+  constructor(bytes: ByteString) {
+    this.bytes = bytes;
+  }
 }
 
 export type Answer = Reply | Encoded | typeof NO_REPLY;

@@ -6,10 +6,13 @@ import { memoryOf } from '../model/units.js';
 
 /** A command that could not be read. `name` is empty if it is unknown. */
 export class Unreadable {
-  constructor(
-    readonly error: ByteString,
-    readonly name: ByteString,
-  ) {}
+  readonly error: ByteString;
+  readonly name: ByteString;
+
+  constructor(error: ByteString, name: ByteString) {
+    this.error = error;
+    this.name = name;
+  }
 }
 
 export type Incoming = Arguments | Unreadable;

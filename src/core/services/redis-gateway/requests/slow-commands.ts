@@ -15,14 +15,15 @@ const REFRESH_MS = 10_000;
 const MAX_PENDING = 256;
 
 export class SlowCommands {
+  readonly clock: Clock;
+  readonly batcher: Batcher;
   thresholdMs = STORED_SETTINGS.slowerThanMs.valueFrom();
   #sentAtMs: number;
   #pendingCount = 0;
 
-  constructor(
-    readonly clock: Clock,
-    readonly batcher: Batcher,
-  ) {
+  constructor(clock: Clock, batcher: Batcher) {
+    this.clock = clock;
+    this.batcher = batcher;
     this.#sentAtMs = clock.nowMs();
   }
 

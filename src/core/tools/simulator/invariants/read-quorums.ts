@@ -11,6 +11,7 @@ import type { ConfigurationHistory } from './configuration-history.js';
 import { InvariantViolation } from './invariant-violation.js';
 
 export class ReadQuorumCheck {
+  readonly configurations: ConfigurationHistory;
   #moment = 0;
   /** The promises under which each batch has been answered without a round. */
   readonly #answered = new Map<string, Ballot[]>();
@@ -19,7 +20,9 @@ export class ReadQuorumCheck {
   /** For a ballot, when the last successful round was requested from its leader. */
   readonly #roundAt = new Map<string, number>();
 
-  constructor(readonly configurations: ConfigurationHistory) {}
+  constructor(configurations: ConfigurationHistory) {
+    this.configurations = configurations;
+  }
 
   /** Moments order the events, of which several may have the same virtual time. */
   nextMoment(): number {

@@ -18,17 +18,20 @@ interface Transfer {
 
 /** One direction of a host's link. */
 export class Bottleneck {
+  private readonly queue: EventQueue;
+  private readonly bytesPerSecond: number;
+  /** The one-way latency, which the caller adds to each piece. */
+  readonly latencyUs: number;
   carriedBytes = 0;
   /** The waiting frames of each connection, in the order of the connections' turns. */
   readonly #flows = new Map<object, Transfer[]>();
   #isBusy = false;
 
-  constructor(
-    private readonly queue: EventQueue,
-    private readonly bytesPerSecond: number,
-    /** The one-way latency, which the caller adds to each piece. */
-    readonly latencyUs: number,
-  ) {}
+  constructor(queue: EventQueue, bytesPerSecond: number, latencyUs: number) {
+    this.queue = queue;
+    this.bytesPerSecond = bytesPerSecond;
+    this.latencyUs = latencyUs;
+  }
 
   /** Calls `onPiece` whenever a further piece of the frame has left. */
   carry(flow: object, frame: Uint8Array, onPiece: Transfer['onPiece']): void {

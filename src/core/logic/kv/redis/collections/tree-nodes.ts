@@ -18,16 +18,28 @@ export type TreeNode = ByteString | Item | Branch;
 
 /** Each array has an element for each child. No child is empty. */
 export class Branch {
+  /** Only the tree with this number edits the branch in place. */
+  readonly owner: number;
+  readonly children: TreeNode[];
+  readonly sizes: number[];
+  /** The bytes of the names and values. */
+  readonly weights: number[];
+  /** The order of each child's first item. */
+  readonly orders: number[];
+
   constructor(
-    /** Only the tree with this number edits the branch in place. */
-    readonly owner: number,
-    readonly children: TreeNode[] = [],
-    readonly sizes: number[] = [],
-    /** The bytes of the names and values. */
-    readonly weights: number[] = [],
-    /** The order of each child's first item. */
-    readonly orders: number[] = [],
-  ) {}
+    owner: number,
+    children: TreeNode[] = [],
+    sizes: number[] = [],
+    weights: number[] = [],
+    orders: number[] = [],
+  ) {
+    this.owner = owner;
+    this.children = children;
+    this.sizes = sizes;
+    this.weights = weights;
+    this.orders = orders;
+  }
 
   slice(owner: number, from?: number, to?: number): Branch {
     const { children, sizes, weights, orders } = this;
@@ -54,13 +66,15 @@ export class Branch {
 
 /** Edits the nodes of one tree, and copies each branch of another tree before it changes it. */
 export class NodeEditor {
+  readonly format: LeafFormat;
+  readonly owner: number;
   /** Where the next edit begins in its leaf, if a search has just found that out, or else -1. */
   knownOffset = -1;
 
-  constructor(
-    readonly format: LeafFormat,
-    readonly owner: number,
-  ) {}
+  constructor(format: LeafFormat, owner: number) {
+    this.format = format;
+    this.owner = owner;
+  }
 
   /** Returns the new root. */
   appendToRoot(root: Branch, node: TreeNode): Branch {
