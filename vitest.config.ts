@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os';
 import { defaultExclude, defineConfig } from 'vitest/config';
 
 import { IS_LINUX } from './scripts/support/processes.js';
-import { bugBankPlugin } from './test/bugbank/mutant-plugin.js';
-import { bindImports } from './test/support/bind-imports.js';
-import { SLOW_PURE, SLOW_SYSTEM } from './test/support/slow-files.js';
-import { SlowestFirst } from './test/support/slowest-first.js';
-import { IS_WHOLE_SWEEP } from './test/support/sweep.js';
+import { bugBankPlugin } from './test/bugbank/mutant-plugin.ts';
+import { bindImports } from './test/support/bind-imports.ts';
+import { SLOW_PURE, SLOW_SYSTEM } from './test/support/slow-files.ts';
+import { SlowestFirst } from './test/support/slowest-first.ts';
+import { IS_WHOLE_SWEEP } from './test/support/sweep.ts';
 
 const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.{ts,js}'];
 const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];

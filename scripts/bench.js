@@ -39,4 +39,4 @@ if (!ENTRIES.has(name)) {
 const run = (script) => execaNode(inRoot(script), { stdio: 'inherit' });
 if (USERS_OF_REDIS_CLIENTS.includes(name)) await run('scripts/redis-clients.js');
 await run('scripts/build/main.js');
-await import(pathToFileURL(inRoot(`build/bench/${ENTRIES.get(name)}.js`)).href);
+await import(pathToFileURL(inRoot(`bench/${ENTRIES.get(name)}.ts`)).href);

@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { format } from 'oxfmt';
-import { COMMAND_GROUPS } from '../build/src/cli/base/command-groups.js';
+import { COMMAND_GROUPS } from '../src/cli/base/command-groups.ts';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const PAGE = 'docs/reference/commands.md';

@@ -5,8 +5,8 @@
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import { kubectl, scale, waitForPod } from '../build/src/core/base/advice/command-lines.js';
-import { omnikv, renderLines } from '../build/src/core/base/advice/index.js';
+import { kubectl, scale, waitForPod } from '../src/core/base/advice/command-lines.ts';
+import { omnikv, renderLines } from '../src/core/base/advice/index.ts';
 import { inRoot } from './build/files.js';
 
 /** Each page, with the heading from which all its blocks are generated. */

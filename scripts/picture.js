@@ -11,7 +11,7 @@ import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { openBrowser } from '../build/bench/browser.js';
+import { openBrowser } from '../bench/browser.ts';
 
 const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const VIEW = { width: 1366, height: 768 };

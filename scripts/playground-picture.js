@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { openBrowser } from '../build/bench/browser.js';
+import { openBrowser } from '../bench/browser.ts';
 import { inRoot } from './build/files.js';
 
 const SIZES = { wide: { width: 1366, height: 657 }, narrow: { width: 390, height: 664 } };

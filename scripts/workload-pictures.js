@@ -6,12 +6,12 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { execaNode } from 'execa';
-import { openBrowser } from '../build/bench/browser.js';
-import { withDashboard } from '../build/bench/dashboard/with-dashboard.js';
-import { runScript, withStarted } from '../build/bench/harness/script.js';
-import { fill } from '../build/bench/large-store/fill.js';
-import { loadBullMq } from '../build/bench/redis/bullmq.js';
-import { startOmnikv } from '../build/bench/redis/servers.js';
+import { openBrowser } from '../bench/browser.ts';
+import { withDashboard } from '../bench/dashboard/with-dashboard.ts';
+import { runScript, withStarted } from '../bench/harness/script.ts';
+import { fill } from '../bench/large-store/fill.ts';
+import { loadBullMq } from '../bench/redis/bullmq.ts';
+import { startOmnikv } from '../bench/redis/servers.ts';
 import { inRoot } from './build/files.js';
 
 const SIZES = { narrow: { width: 390, height: 844 }, wide: { width: 1366, height: 768 } };

@@ -1,13 +1,13 @@
 /** What a running archive costs BullMQ: in the rate of jobs, and in stored bytes for each job. */
 
-import { readArguments } from '../harness/arguments.js';
-import { compareInPairs } from '../harness/feature-cost.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { withRedis } from '../redis/ioredis.js';
-import { jobRate } from '../redis/jobs.js';
-import { startOmnikv, type Endpoint } from '../redis/servers.js';
-import { whileArchived } from './while-archived.js';
+import { readArguments } from '../harness/arguments.ts';
+import { compareInPairs } from '../harness/feature-cost.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { withRedis } from '../redis/ioredis.ts';
+import { jobRate } from '../redis/jobs.ts';
+import { startOmnikv, type Endpoint } from '../redis/servers.ts';
+import { whileArchived } from './while-archived.ts';
 
 const PRODUCER_COUNT = 50;
 const ROUND_MS = 2_000;

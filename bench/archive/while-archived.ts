@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BIN, runOmnikv } from '../omnikv/omnikv-system.js';
-import { startProcess, stopProcess, untilReady } from '../processes.js';
+import { BIN, runOmnikv } from '../omnikv/omnikv-system.ts';
+import { startProcess, stopProcess, untilReady } from '../processes.ts';
 
 /** Runs `work` while the cluster in `directory` is archived, and also returns the archive's size. */
 export async function whileArchived<R>(

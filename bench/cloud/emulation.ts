@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
-const SOURCE = fileURLToPath(new URL('../../../bench/cloud/delays.c', import.meta.url));
+const SOURCE = fileURLToPath(new URL('delays.c', import.meta.url));
 
 export interface Delays {
   readonly syncMs: number;

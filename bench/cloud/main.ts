@@ -6,16 +6,16 @@
  * `--repetitions 0` only starts the systems and checks that the delays reach them.
  */
 
-import { readArguments } from '../harness/arguments.js';
-import { format, type Comparison } from '../harness/comparison.js';
-import { median, renderTable } from '../harness/figures.js';
-import { reportRows, type Row } from '../harness/rows.js';
-import { runScript, withDirectory, withStarted } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { JOB_CONCURRENCY, withJobs, type Jobs } from '../redis/jobs.js';
-import { createEmulation, type Delays, type Emulation } from './emulation.js';
-import { JOB_STORES, type JobStore, type RunningStore } from './systems.js';
-import { STORE_TITLES } from './titles.js';
+import { readArguments } from '../harness/arguments.ts';
+import { format, type Comparison } from '../harness/comparison.ts';
+import { median, renderTable } from '../harness/figures.ts';
+import { reportRows, type Row } from '../harness/rows.ts';
+import { runScript, withDirectory, withStarted } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { JOB_CONCURRENCY, withJobs, type Jobs } from '../redis/jobs.ts';
+import { createEmulation, type Delays, type Emulation } from './emulation.ts';
+import { JOB_STORES, type JobStore, type RunningStore } from './systems.ts';
+import { STORE_TITLES } from './titles.ts';
 
 interface Programs {
   readonly providePrograms: (names: string[]) => Promise<{ path: string; missing: string[] }>;
@@ -34,8 +34,8 @@ interface Load {
   run(jobs: Jobs, durationMs: number): Promise<readonly number[]>;
 }
 
-/** scripts/ is JavaScript outside build/, so it is loaded by URL. */
-const PROGRAMS = new URL('../../../scripts/release/programs.js', import.meta.url);
+/** scripts/ is JavaScript without types, so it is loaded by URL. */
+const PROGRAMS = new URL('../../scripts/release/programs.js', import.meta.url);
 
 const CLOUDS: readonly [Delays, Delays] = [
   { syncMs: 1, roundTripMs: 0.5 },

@@ -4,10 +4,10 @@ import type { ChildProcess } from 'node:child_process';
 import { appendFile, chown, realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { startProcess, stopAll, untilReady } from '../processes.js';
-import { loadBullMq } from '../redis/bullmq.js';
-import { requireLibrary } from '../redis/ioredis.js';
-import { JOB_CONCURRENCY, type JobConnections } from '../redis/jobs.js';
+import { startProcess, stopAll, untilReady } from '../processes.ts';
+import { loadBullMq } from '../redis/bullmq.ts';
+import { requireLibrary } from '../redis/ioredis.ts';
+import { JOB_CONCURRENCY, type JobConnections } from '../redis/jobs.ts';
 
 interface Client {
   connect(): Promise<void>;

@@ -1,12 +1,12 @@
 /** The stores for BullMQ that are compared under the emulation. */
 
 import { join } from 'node:path';
-import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { startProcess, stopAll } from '../processes.js';
-import { connectToRedis, type JobConnections } from '../redis/jobs.js';
-import { REDIS_SETUPS, startRedisServers, type Endpoint } from '../redis/servers.js';
-import { startPostgres } from './postgres.js';
-import type { StoreName } from './titles.js';
+import { runOmnikv } from '../omnikv/omnikv-system.ts';
+import { startProcess, stopAll } from '../processes.ts';
+import { connectToRedis, type JobConnections } from '../redis/jobs.ts';
+import { REDIS_SETUPS, startRedisServers, type Endpoint } from '../redis/servers.ts';
+import { startPostgres } from './postgres.ts';
+import type { StoreName } from './titles.ts';
 
 const PIDS = ['1', '2', '3'];
 

@@ -3,13 +3,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'omnikv/client';
 
-import { loadPuts } from '../systems/use-system.js';
-import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
-import { compare, type Comparison, type Contestants, type Rounds } from '../harness/comparison.js';
-import { keyName } from '../load/keys.js';
-import type { Coordinator } from './coordinator.js';
-import { etcdCoordinator } from './etcd-coordinator.js';
-import { omnikvCoordinator, watchPuts } from './omnikv-coordinator.js';
+import { loadPuts } from '../systems/use-system.ts';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.ts';
+import { compare, type Comparison, type Contestants, type Rounds } from '../harness/comparison.ts';
+import { keyName } from '../load/keys.ts';
+import type { Coordinator } from './coordinator.ts';
+import { etcdCoordinator } from './etcd-coordinator.ts';
+import { omnikvCoordinator, watchPuts } from './omnikv-coordinator.ts';
 
 const CALLERS = 256;
 const KEYS = 1_000;

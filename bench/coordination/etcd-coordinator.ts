@@ -1,7 +1,7 @@
 /** etcd's Go client takes each measurement by itself, connected to the leader. */
 
-import { startEtcdLoad } from '../peers/etcd-load.js';
-import type { Coordinator, Workload } from './coordinator.js';
+import { startEtcdLoad } from '../peers/etcd-load.ts';
+import type { Coordinator, Workload } from './coordinator.ts';
 
 export function etcdCoordinator(address: string): Coordinator {
   const measure = (command: keyof Coordinator) => async (workload: Workload) => {

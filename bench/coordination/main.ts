@@ -4,12 +4,12 @@
  * npm run bench -- coordination --repetitions 3 --duration 3 --vs etcd,puts
  */
 
-import { readArguments } from '../harness/arguments.js';
-import { runScript } from '../harness/script.js';
-import { targetOf, withContestant, withContestants } from '../harness/comparison.js';
-import { reportTargets } from '../harness/targets.js';
-import { omnikvAlone } from '../systems/systems.js';
-import { compareWithEtcd, compareWithPlainPuts } from './comparisons.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript } from '../harness/script.ts';
+import { targetOf, withContestant, withContestants } from '../harness/comparison.ts';
+import { reportTargets } from '../harness/targets.ts';
+import { omnikvAlone } from '../systems/systems.ts';
+import { compareWithEtcd, compareWithPlainPuts } from './comparisons.ts';
 
 await runScript('coordination', async () => {
   const given = readArguments({ repetitions: '3', duration: '3', vs: 'etcd,puts' });

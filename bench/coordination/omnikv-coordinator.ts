@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Kv } from 'omnikv/client';
 
-import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
-import { keyName } from '../load/keys.js';
-import type { Coordinator } from './coordinator.js';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.ts';
+import { keyName } from '../load/keys.ts';
+import type { Coordinator } from './coordinator.ts';
 
 export function omnikvCoordinator(dir: string): Coordinator {
   const connected =

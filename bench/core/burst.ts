@@ -1,11 +1,11 @@
 /**
  * A loop calls `append` on one of three servers, which exchange no message until it has ended.
  *
- * `node burst.js CHECKOUT leader|follower ENTRY_COUNT REPETITIONS [CLUSTER_NAME]` prints the mean CPU
+ * `node burst.ts CHECKOUT leader|follower ENTRY_COUNT REPETITIONS [CLUSTER_NAME]` prints the mean CPU
  * time in milliseconds from the first call until all three servers have decided the last entry.
  */
 
-import { decideUpTo, electLeader, serversOf } from './servers.js';
+import { decideUpTo, electLeader, serversOf } from './servers.ts';
 
 const [checkoutPath = '', role, entryCountText, repetitionsText, clusterName = ''] =
   process.argv.slice(2);

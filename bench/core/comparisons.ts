@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
-import { compare, type Comparison, type Rounds } from '../harness/comparison.js';
+import { compare, type Comparison, type Rounds } from '../harness/comparison.ts';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const RATE_SCRIPT = fileURLToPath(new URL('rate.js', import.meta.url));
-const BURST_SCRIPT = fileURLToPath(new URL('burst.js', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+const RATE_SCRIPT = fileURLToPath(new URL('rate.ts', import.meta.url));
+const BURST_SCRIPT = fileURLToPath(new URL('burst.ts', import.meta.url));
 const RUST_PATH = join(ROOT, 'bench/core/rust');
 
 const LOADS = [

@@ -8,12 +8,12 @@
  * `--name NAME` gives the servers of this checkout a `clusterName`.
  */
 
-import { readArguments } from '../harness/arguments.js';
-import { runScript } from '../harness/script.js';
-import { targetOf, type Comparison } from '../harness/comparison.js';
-import { builtCommit, commitOf } from '../gate/builds.js';
-import { reportTargets } from '../harness/targets.js';
-import { checkoutProgram, compareBursts, compareCore, rustProgram } from './comparisons.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript } from '../harness/script.ts';
+import { targetOf, type Comparison } from '../harness/comparison.ts';
+import { builtCommit, commitOf } from '../gate/builds.ts';
+import { reportTargets } from '../harness/targets.ts';
+import { checkoutProgram, compareBursts, compareCore, rustProgram } from './comparisons.ts';
 
 await runScript('core', async () => {
   const given = readArguments({ against: '', name: '', only: 'rate,burst', pairs: '5' });

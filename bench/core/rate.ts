@@ -2,12 +2,12 @@
  * Three servers of the public library in one thread, over `MemoryStorage`. rust/src/main.rs has the
  * same workload.
  *
- * `node rate.js CHECKOUT BATCH_SIZE ENTRY_COUNT [CLUSTER_NAME]` prints the entries per second that
+ * `node rate.ts CHECKOUT BATCH_SIZE ENTRY_COUNT [CLUSTER_NAME]` prints the entries per second that
  * all three servers decide.
  * Each measurement needs its own process, because V8 specialises code for a load.
  */
 
-import { decideUpTo, electLeader, serversOf, type KeyValue } from './servers.js';
+import { decideUpTo, electLeader, serversOf, type KeyValue } from './servers.ts';
 
 const [checkoutPath = '', batchSizeText, entryCountText, clusterName = ''] = process.argv.slice(2);
 const newServers = await serversOf(checkoutPath, clusterName);

@@ -7,16 +7,16 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { compareInPairs } from '../harness/feature-cost.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { fill } from '../large-store/fill.js';
-import { cpuMsOf, untilReady } from '../processes.js';
-import { jobRate } from '../redis/jobs.js';
-import { startOmnikv } from '../redis/servers.js';
-import { isWritingSnapshot } from '../snapshot-files.js';
-import { withDashboard } from './with-dashboard.js';
+import { readArguments } from '../harness/arguments.ts';
+import { compareInPairs } from '../harness/feature-cost.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { fill } from '../large-store/fill.ts';
+import { cpuMsOf, untilReady } from '../processes.ts';
+import { jobRate } from '../redis/jobs.ts';
+import { startOmnikv } from '../redis/servers.ts';
+import { isWritingSnapshot } from '../snapshot-files.ts';
+import { withDashboard } from './with-dashboard.ts';
 
 const PRODUCER_COUNT = 50;
 const POLL_MS = 1_000;

@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { BIN } from '../omnikv/omnikv-system.js';
-import { stopProcess } from '../processes.js';
+import { BIN } from '../omnikv/omnikv-system.ts';
+import { stopProcess } from '../processes.ts';
 
 /** Runs `omnikv dashboard` for a cluster directory while `use` runs. */
 export async function withDashboard<R>(

@@ -13,14 +13,14 @@ import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { readArguments } from '../harness/arguments.js';
-import { format } from '../harness/comparison.js';
-import { median } from '../harness/figures.js';
-import { reportRows, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { BIN } from '../omnikv/omnikv-system.js';
-import { freePorts } from '../ports.js';
-import { residentMb, startProcess, stopProcess, untilReady } from '../processes.js';
+import { readArguments } from '../harness/arguments.ts';
+import { format } from '../harness/comparison.ts';
+import { median } from '../harness/figures.ts';
+import { reportRows, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { BIN } from '../omnikv/omnikv-system.ts';
+import { freePorts } from '../ports.ts';
+import { residentMb, startProcess, stopProcess, untilReady } from '../processes.ts';
 
 /** A start is short and varies widely, so each repetition times several. */
 const STARTS_PER_REPETITION = 3;

@@ -10,13 +10,13 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { connectTo, withSystem } from '../systems/use-system.js';
-import { runScript } from '../harness/script.js';
-import { median } from '../harness/figures.js';
-import type { Driver, RunningSystem } from '../systems/system.js';
-import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
-import { reportTargets, say, type Target } from '../harness/targets.js';
+import { readArguments } from '../harness/arguments.ts';
+import { connectTo, withSystem } from '../systems/use-system.ts';
+import { runScript } from '../harness/script.ts';
+import { median } from '../harness/figures.ts';
+import type { Driver, RunningSystem } from '../systems/system.ts';
+import { systemsAgainst, type MeasuredSystem } from '../systems/systems.ts';
+import { reportTargets, say, type Target } from '../harness/targets.ts';
 
 const PROBE_MS = 5;
 const GIVE_UP_MS = 15_000;

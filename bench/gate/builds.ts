@@ -1,4 +1,4 @@
-/** The cached builds of commits. scripts/ is JavaScript outside build/, so it is loaded by URL. */
+/** The cached builds of commits. scripts/ is JavaScript without types, so it is loaded by URL. */
 
 interface BuiltCommits {
   readonly resolveCommit: (revision: string) => string | undefined;
@@ -6,7 +6,7 @@ interface BuiltCommits {
   readonly builtCommit: (commit: string) => string;
 }
 
-const MODULE = new URL('../../../scripts/support/built-commit.js', import.meta.url);
+const MODULE = new URL('../../scripts/support/built-commit.js', import.meta.url);
 
 const { resolveCommit, builtCommit } = (await import(MODULE.href)) as BuiltCommits;
 

@@ -10,16 +10,16 @@
  */
 
 import { parseArgs } from 'node:util';
-import { runScript } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { withLoad } from '../load/measure.js';
-import { countOf, readRunOptions, RUN_FLAGS, type RunOptions } from '../load/options.js';
-import { omnikvOf } from '../omnikv/omnikv-system.js';
-import { driverUrlOf, omnikvAlone } from '../systems/systems.js';
-import { withSystem } from '../systems/use-system.js';
-import { builtCommit, commitOf } from './builds.js';
-import { measureSlices, orderOf, type Side } from './pairs.js';
-import { intervalOf, verdictOf, type Interval } from './verdict.js';
+import { runScript } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { withLoad } from '../load/measure.ts';
+import { countOf, readRunOptions, RUN_FLAGS, type RunOptions } from '../load/options.ts';
+import { omnikvOf } from '../omnikv/omnikv-system.ts';
+import { driverUrlOf, omnikvAlone } from '../systems/systems.ts';
+import { withSystem } from '../systems/use-system.ts';
+import { builtCommit, commitOf } from './builds.ts';
+import { measureSlices, orderOf, type Side } from './pairs.ts';
+import { intervalOf, verdictOf, type Interval } from './verdict.ts';
 
 const BOUND = 0.9;
 /** Each slice follows this much load, in which the callers reach their full rate. */

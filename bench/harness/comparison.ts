@@ -1,11 +1,11 @@
 /** Measures two sides interleaved, because a shared machine drifts. */
 
-import type { Interval } from '../gate/verdict.js';
-import { loadPuts, withSystem } from '../systems/use-system.js';
-import { median } from './figures.js';
-import type { RunningSystem } from '../systems/system.js';
-import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
-import { say, type Target } from './targets.js';
+import type { Interval } from '../gate/verdict.ts';
+import { loadPuts, withSystem } from '../systems/use-system.ts';
+import { median } from './figures.ts';
+import type { RunningSystem } from '../systems/system.ts';
+import { systemsAgainst, type MeasuredSystem } from '../systems/systems.ts';
+import { say, type Target } from './targets.ts';
 
 const FIGURE_DIGITS = 3;
 

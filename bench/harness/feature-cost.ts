@@ -1,9 +1,9 @@
 /** Measures what a feature costs, which needs more rounds than a comparison of two systems. */
 
-import { measurePair, type Rates } from '../gate/pairs.js';
-import { intervalOf } from '../gate/verdict.js';
-import { format, type Comparison } from './comparison.js';
-import { say } from './targets.js';
+import { measurePair, type Rates } from '../gate/pairs.ts';
+import { intervalOf } from '../gate/verdict.ts';
+import { format, type Comparison } from './comparison.ts';
+import { say } from './targets.ts';
 
 export interface FeatureCost extends Pick<Comparison, 'what' | 'against' | 'goal'> {
   readonly pairCount: number;

@@ -1,8 +1,8 @@
 /** The rows of a table in docs/reference/benchmarks.md. */
 
-import { format, formatRatio, targetOf, type Comparison } from './comparison.js';
-import { renderTable } from './figures.js';
-import { renderTargets, type Target } from './targets.js';
+import { format, formatRatio, targetOf, type Comparison } from './comparison.ts';
+import { renderTable } from './figures.ts';
+import { renderTargets, type Target } from './targets.ts';
 
 export interface Row {
   /** What was measured, and then by default omnikv's figure, the other side's, and their ratio. */

@@ -1,6 +1,6 @@
 /** Reports measurements beside their targets, and whether each target is met. */
 
-import { renderTable } from './figures.js';
+import { renderTable } from './figures.ts';
 
 export interface Target {
   readonly what: string;

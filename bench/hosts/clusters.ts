@@ -5,10 +5,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { startEtcd } from '../peers/etcd-system.js';
-import { freePorts } from '../ports.js';
-import { stopAll, untilReady } from '../processes.js';
+import { runOmnikv } from '../omnikv/omnikv-system.ts';
+import { startEtcd } from '../peers/etcd-system.ts';
+import { freePorts } from '../ports.ts';
+import { stopAll, untilReady } from '../processes.ts';
 
 const NODES = [1, 2, 3];
 
@@ -32,7 +32,7 @@ export async function startOverUnix(
   }
   await runOmnikv(directory, 'start');
   return {
-    driver: 'hosts/driver.js',
+    driver: 'hosts/driver.ts',
     address: directory,
     metricsUrls: ports.map((port) => `http://127.0.0.1:${port}/metrics`),
     stop: async () => void (await runOmnikv(directory, 'stop')),
@@ -64,7 +64,7 @@ export async function startOverTls(directory: string): Promise<LoadedCluster> {
       await invite('writer', 'app'),
       '--json',
     );
-    return { driver: 'hosts/driver.js', address: fieldOf(joined, 'url'), stop };
+    return { driver: 'hosts/driver.ts', address: fieldOf(joined, 'url'), stop };
   } catch (error) {
     await stop();
     throw error;
@@ -113,7 +113,7 @@ export async function startEtcdOverTls(directory: string): Promise<LoadedCluster
     throw error;
   }
   const address = JSON.stringify({ url, certificate, key });
-  return { driver: 'peers/etcd-driver.js', address, stop: () => stopAll(children, 'SIGKILL') };
+  return { driver: 'peers/etcd-driver.ts', address, stop: () => stopAll(children, 'SIGKILL') };
 }
 
 async function isLeader(statusUrl: string): Promise<boolean> {

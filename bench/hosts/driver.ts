@@ -1,8 +1,8 @@
 /** The client of this checkout, for a cluster directory or an `omnikv://` URL. */
 
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
-import type { Connect } from '../systems/system.js';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.ts';
+import type { Connect } from '../systems/system.ts';
 
 export const connect: Connect = async ({ address, concurrency }) => {
   const name = address.startsWith('omnikv://') ? { url: address } : { directory: address };

@@ -7,15 +7,15 @@
  * Durations are in seconds. The partition needs root, and `--cut 0` leaves it out.
  */
 
-import { readArguments } from '../harness/arguments.js';
-import { loadPuts } from '../systems/use-system.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
-import { etcd } from '../peers/etcd-system.js';
-import { reportTargets, say } from '../harness/targets.js';
-import { startEtcdOverTls, startOverTls, startOverUnix, type LoadedCluster } from './clusters.js';
-import { whyNoHosts } from './namespaces.js';
-import { measureSilentCut } from './silent-cut.js';
+import { readArguments } from '../harness/arguments.ts';
+import { loadPuts } from '../systems/use-system.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.ts';
+import { etcd } from '../peers/etcd-system.ts';
+import { reportTargets, say } from '../harness/targets.ts';
+import { startEtcdOverTls, startOverTls, startOverUnix, type LoadedCluster } from './clusters.ts';
+import { whyNoHosts } from './namespaces.ts';
+import { measureSilentCut } from './silent-cut.ts';
 
 const LOAD = { concurrency: 256, keyCount: 1_000 };
 /** Each round has a new load process, whose code must be compiled first. */

@@ -9,13 +9,13 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../src/core/base/limits.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import type { Comparison } from '../harness/comparison.js';
-import { BIN } from '../omnikv/omnikv-system.js';
-import { untilReady } from '../processes.js';
-import { fieldOf } from './clusters.js';
-import { HostNetwork, type IsolatedHost } from './namespaces.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../src/core/base/limits.ts';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import type { Comparison } from '../harness/comparison.ts';
+import { BIN } from '../omnikv/omnikv-system.ts';
+import { untilReady } from '../processes.ts';
+import { fieldOf } from './clusters.ts';
+import { HostNetwork, type IsolatedHost } from './namespaces.ts';
 
 const ELECTION_TIMEOUT_MS = DEFAULT_ELECTION_TICK_TIMEOUT * TICK_MS;
 const NODE_HOSTS = ['db1', 'db2', 'db3'];

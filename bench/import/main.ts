@@ -2,16 +2,16 @@
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { median } from '../harness/figures.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { freePorts } from '../ports.js';
-import { startProcess, stopProcess } from '../processes.js';
-import { infoField, withRedis } from '../redis/ioredis.js';
-import { addJobs } from '../redis/job-memory.js';
+import { readArguments } from '../harness/arguments.ts';
+import { median } from '../harness/figures.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { runOmnikv } from '../omnikv/omnikv-system.ts';
+import { freePorts } from '../ports.ts';
+import { startProcess, stopProcess } from '../processes.ts';
+import { infoField, withRedis } from '../redis/ioredis.ts';
+import { addJobs } from '../redis/job-memory.ts';
 
 const HOST = '127.0.0.1';
 const POLL_MS = 2;

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withRedis } from '../redis/ioredis.js';
+import { withRedis } from '../redis/ioredis.ts';
 
 export type CommandOf = (number: number) => readonly string[];
 

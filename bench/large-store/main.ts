@@ -8,15 +8,15 @@
 
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import type { Comparison } from '../harness/comparison.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { residentMb, untilReady } from '../processes.js';
-import { withRedis } from '../redis/ioredis.js';
-import { fill, hashOf, type CommandOf } from './fill.js';
-import { startOmnikv, startRedis, type Store } from './stores.js';
+import { readArguments } from '../harness/arguments.ts';
+import type { Comparison } from '../harness/comparison.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { residentMb, untilReady } from '../processes.ts';
+import { withRedis } from '../redis/ioredis.ts';
+import { fill, hashOf, type CommandOf } from './fill.ts';
+import { startOmnikv, startRedis, type Store } from './stores.ts';
 
 interface Figures {
   readonly waitMs: number;

@@ -2,9 +2,9 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
-import { startProcess, stopProcess, untilReady } from '../processes.js';
-import { withRedis } from '../redis/ioredis.js';
+import { runOmnikv, statusOf } from '../omnikv/omnikv-system.ts';
+import { startProcess, stopProcess, untilReady } from '../processes.ts';
+import { withRedis } from '../redis/ioredis.ts';
 
 export interface Store {
   readonly socketPath: string;

@@ -7,14 +7,14 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
-import { createEmulation, type Delays } from '../cloud/emulation.js';
-import { startEmulatedOmnikv } from '../cloud/systems.js';
-import { readArguments } from '../harness/arguments.js';
-import { compare, type Rounds } from '../harness/comparison.js';
-import { median } from '../harness/figures.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript, withDirectory, withStarted } from '../harness/script.js';
-import { REDIS_SETUPS, startOmnikv, startRedisServers, type Endpoint } from '../redis/servers.js';
+import { createEmulation, type Delays } from '../cloud/emulation.ts';
+import { startEmulatedOmnikv } from '../cloud/systems.ts';
+import { readArguments } from '../harness/arguments.ts';
+import { compare, type Rounds } from '../harness/comparison.ts';
+import { median } from '../harness/figures.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript, withDirectory, withStarted } from '../harness/script.ts';
+import { REDIS_SETUPS, startOmnikv, startRedisServers, type Endpoint } from '../redis/servers.ts';
 
 type Start = (directory: string) => Promise<Endpoint & { stop(): Promise<void> }>;
 

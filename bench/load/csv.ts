@@ -1,6 +1,6 @@
 /** Renders the figures as CSV, with one line for each repetition of each system. */
 
-import type { Measurement } from './report.js';
+import type { Measurement } from './report.ts';
 
 const COLUMNS: Readonly<Record<string, (measurement: Measurement) => string | number>> = {
   system: ({ system }) => system,

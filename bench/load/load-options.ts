@@ -1,6 +1,6 @@
 /** The load of a run, and each load process's part of it. */
 
-import type { KeyDistribution } from './keys.js';
+import type { KeyDistribution } from './keys.ts';
 
 export const LOAD_OPERATIONS = ['put', 'get', 'mixed'] as const;
 

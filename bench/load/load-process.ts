@@ -2,7 +2,7 @@
  * One load process, whose callers share a driver in a closed or an open loop. The load has its own
  * process, so that it does not share a heap with the harness.
  *
- * node load-process.js DRIVER PART_JSON
+ * node load-process.ts DRIVER PART_JSON
  *
  * The process prints `ready`. Each line of its input then starts a round, and holds the wall-clock
  * time at which the measurement begins. The process warms up until then, measures, and prints one
@@ -10,11 +10,11 @@
  */
 
 import { createInterface } from 'node:readline';
-import { keyDraw, keyName } from './keys.js';
-import { Latencies, type EncodedLatencies } from './latencies.js';
-import type { LoadPart } from './load-options.js';
-import { Pacer } from './pacer.js';
-import type { Connect, Driver } from '../systems/system.js';
+import { keyDraw, keyName } from './keys.ts';
+import { Latencies, type EncodedLatencies } from './latencies.ts';
+import type { LoadPart } from './load-options.ts';
+import { Pacer } from './pacer.ts';
+import type { Connect, Driver } from '../systems/system.ts';
 
 export interface PartResult {
   readonly latencies: EncodedLatencies;

@@ -8,11 +8,11 @@
  */
 
 import { writeFile } from 'node:fs/promises';
-import { runScript } from '../harness/script.js';
-import { renderCsv } from './csv.js';
-import { readBenchOptions, type BenchOptions, type RunOptions } from './options.js';
-import { renderRatios, renderResults, type Measurement } from './report.js';
-import { requireInstalled, runOnce } from './run.js';
+import { runScript } from '../harness/script.ts';
+import { renderCsv } from './csv.ts';
+import { readBenchOptions, type BenchOptions, type RunOptions } from './options.ts';
+import { renderRatios, renderResults, type Measurement } from './report.ts';
+import { requireInstalled, runOnce } from './run.ts';
 
 async function runAll(options: BenchOptions): Promise<readonly Measurement[]> {
   const measurements: Measurement[] = [];

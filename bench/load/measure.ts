@@ -1,13 +1,13 @@
 /** Runs the load processes from a common start time, and adds up their results. */
 
 import { fileURLToPath } from 'node:url';
-import { startLineProcess, type LineProcess } from '../harness/line-process.js';
-import { interruption } from '../harness/script.js';
-import { mergeLatencies, type LoadResult } from './latencies.js';
-import { partsOf, type LoadOptions, type LoadPart } from './load-options.js';
-import type { PartResult } from './load-process.js';
+import { startLineProcess, type LineProcess } from '../harness/line-process.ts';
+import { interruption } from '../harness/script.ts';
+import { mergeLatencies, type LoadResult } from './latencies.ts';
+import { partsOf, type LoadOptions, type LoadPart } from './load-options.ts';
+import type { PartResult } from './load-process.ts';
 
-const LOAD_PROCESS = fileURLToPath(new URL('./load-process.js', import.meta.url));
+const LOAD_PROCESS = fileURLToPath(new URL('./load-process.ts', import.meta.url));
 
 export interface Load {
   readonly driverUrl: string;

@@ -1,10 +1,10 @@
 /** The command line of the benchmark. */
 
 import { parseArgs } from 'node:util';
-import { KEY_DISTRIBUTIONS } from './keys.js';
-import { LOAD_OPERATIONS, type LoadOptions } from './load-options.js';
-import { WARM_UP_MS } from '../systems/system.js';
-import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
+import { KEY_DISTRIBUTIONS } from './keys.ts';
+import { LOAD_OPERATIONS, type LoadOptions } from './load-options.ts';
+import { WARM_UP_MS } from '../systems/system.ts';
+import { systemsAgainst, type MeasuredSystem } from '../systems/systems.ts';
 
 /** The settings of one run of one system. */
 export interface RunOptions extends Omit<LoadOptions, 'address'> {

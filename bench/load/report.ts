@@ -1,7 +1,7 @@
 /** Renders the medians of a run's repetitions, and their ratios. */
 
-import { median, renderTable } from '../harness/figures.js';
-import type { RunResult } from './run.js';
+import { median, renderTable } from '../harness/figures.ts';
+import type { RunResult } from './run.ts';
 
 export interface Measurement extends RunResult {
   readonly system: string;

@@ -1,12 +1,12 @@
 /** One run: starts a system, puts load on it, reads its disk use, and stops it. */
 
-import type { RunningNode } from '../systems/system.js';
-import { driverUrlOf, type MeasuredSystem } from '../systems/systems.js';
-import { withSystem } from '../systems/use-system.js';
-import { diskUseOf } from './disk.js';
-import type { LoadResult } from './latencies.js';
-import { measure } from './measure.js';
-import type { RunOptions } from './options.js';
+import type { RunningNode } from '../systems/system.ts';
+import { driverUrlOf, type MeasuredSystem } from '../systems/systems.ts';
+import { withSystem } from '../systems/use-system.ts';
+import { diskUseOf } from './disk.ts';
+import type { LoadResult } from './latencies.ts';
+import { measure } from './measure.ts';
+import type { RunOptions } from './options.ts';
 
 /** The mean disk use of the nodes. */
 export interface NodeDisk {

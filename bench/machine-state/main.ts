@@ -9,9 +9,9 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as thisBuild from 'omnikv';
 
-import { readArguments } from '../harness/arguments.js';
-import { runScript, withDirectory } from '../harness/script.js';
-import { WORKLOADS, type Workload } from './workloads.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript, withDirectory } from '../harness/script.ts';
+import { WORKLOADS, type Workload } from './workloads.ts';
 
 type Build = typeof thisBuild;
 

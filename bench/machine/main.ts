@@ -8,14 +8,14 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { connect } from 'omnikv/client';
 
-import { readArguments } from '../harness/arguments.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { closedLoopRate } from '../load/closed-loop-rate.js';
-import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.js';
-import { omnikv } from '../omnikv/omnikv-system.js';
-import { stopAll } from '../processes.js';
-import { reportTargets } from '../harness/targets.js';
-import type { Question } from './node.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { closedLoopRate } from '../load/closed-loop-rate.ts';
+import { compare, targetOf, type Comparison, type Rounds } from '../harness/comparison.ts';
+import { omnikv } from '../omnikv/omnikv-system.ts';
+import { stopAll } from '../processes.ts';
+import { reportTargets } from '../harness/targets.ts';
+import type { Question } from './node.ts';
 
 const CALLERS = 256;
 
@@ -36,7 +36,7 @@ function ask(child: ChildProcess, question: Question): Promise<unknown> {
 
 async function startCounter(directory: string) {
   const nodes = ['1', '2', '3'].map((id) =>
-    fork(new URL('node.js', import.meta.url), [directory, id]),
+    fork(new URL('node.ts', import.meta.url), [directory, id]),
   );
   const stop = (): Promise<void> => stopAll(nodes);
   await Promise.all(nodes.map(nextMessage)).catch(async (error: unknown) => {

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { defineMachine, replicate } from 'omnikv';
 
-import { closedLoopRate } from '../load/closed-loop-rate.js';
+import { closedLoopRate } from '../load/closed-loop-rate.ts';
 
 export type Question = { readonly callers: number; readonly durationMs: number } | 'isLeader';
 

@@ -5,10 +5,10 @@
  * checkout.
  */
 
-import type { Value } from '../../src/core/logic/kv/model/value.js';
-import type * as Library from '../../src/core/runtime/client/index.js';
-import type { Connect } from '../systems/system.js';
-import { valueOf } from '../load/values.js';
+import type { Value } from '../../src/core/logic/kv/model/value.ts';
+import type * as Library from '../../src/core/runtime/client/index.ts';
+import type { Connect } from '../systems/system.ts';
+import { valueOf } from '../load/values.ts';
 
 interface Address {
   readonly clientUrl: string;

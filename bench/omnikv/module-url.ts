@@ -2,9 +2,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-/** Locates an unbundled module in a built checkout. Older commits keep these modules in dist/. */
-export function moduleUrl(checkoutPath: string, path: string, olderPath = path): string {
-  const folder = existsSync(join(checkoutPath, 'scripts/build')) ? 'build/src' : 'dist';
-  const isOlder = !existsSync(join(checkoutPath, folder, path));
-  return pathToFileURL(join(checkoutPath, folder, isOlder ? olderPath : path)).href;
+/**
+ * Locates an unbundled module of this or another built checkout. Up to 0.11.0, Node cannot run the source,
+ * and the build mirrors it into build/.
+ */
+export function moduleUrl(checkoutPath: string, source: string, mirrored: string): string {
+  const path = join(checkoutPath, 'build/src', mirrored);
+  return pathToFileURL(existsSync(path) ? path : join(checkoutPath, source)).href;
 }

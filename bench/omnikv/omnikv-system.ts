@@ -4,18 +4,18 @@
  * The cluster can also come from another built checkout, whose client is then used too.
  */
 
-import { unixEndpoint, type Endpoints } from '../../src/core/base/endpoint.js';
+import { unixEndpoint, type Endpoints } from '../../src/core/base/endpoint.ts';
 import toml from '@iarna/toml';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { RunningNode, System } from '../systems/system.js';
-import { moduleUrl } from './module-url.js';
+import type { RunningNode, System } from '../systems/system.ts';
+import { moduleUrl } from './module-url.ts';
 
 const run = promisify(execFile);
-export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 export const BIN = join(ROOT, 'bin/run.js');
 
 export interface StatusOfNode {
@@ -67,7 +67,11 @@ export function omnikvOf(name: string, rootPath: string): System {
         return { name: `node ${pid}`, osPid, dataPath: join(directory, `data/node${pid}`) };
       };
       const nodes = (await statusOf(directory, command)).map(nodeOf);
-      const clientUrl = moduleUrl(rootPath, 'core/runtime/client/index.js', 'core/client/index.js');
+      const clientUrl = moduleUrl(
+        rootPath,
+        'src/core/runtime/client/index.ts',
+        'core/runtime/client/index.js',
+      );
       const { clusterId, sockets } = await nodesOf(directory, nodeCount);
       return {
         address: JSON.stringify({ clientUrl, clusterId, sockets: [...sockets] }),

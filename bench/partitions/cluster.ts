@@ -3,7 +3,7 @@
  * faults for the links between nodes. The scenarios use only these interfaces.
  */
 
-import type { LinkTrouble } from './scenario.js';
+import type { LinkTrouble } from './scenario.ts';
 
 /** A client that knows one node only. Each call has its own deadline and rejects after it. */
 export interface NodeClient {

@@ -6,10 +6,10 @@
  */
 
 import { join } from 'node:path';
-import { connect } from '../peers/etcd-driver.js';
-import { ETCD_SERVER, missingEtcd } from '../peers/etcd-load.js';
-import { freePorts } from '../ports.js';
-import { startProcess, stopAll, untilReady } from '../processes.js';
+import { connect } from '../peers/etcd-driver.ts';
+import { ETCD_SERVER, missingEtcd } from '../peers/etcd-load.ts';
+import { freePorts } from '../ports.ts';
+import { startProcess, stopAll, untilReady } from '../processes.ts';
 import {
   CALL_DEADLINE_MS,
   VIEW_DEADLINE_MS,
@@ -17,9 +17,9 @@ import {
   type NodeClient,
   type NodeView,
   type PartitionedSystem,
-} from './cluster.js';
-import { EtcdProxy } from './etcd-proxy.js';
-import { hasOnlyCuts, type LinkTrouble } from './scenario.js';
+} from './cluster.ts';
+import { EtcdProxy } from './etcd-proxy.ts';
+import { hasOnlyCuts, type LinkTrouble } from './scenario.ts';
 
 interface Member {
   readonly node: number;

@@ -1,6 +1,6 @@
 /** omnikv's text formats for link faults and ballots. */
 
-import type { LinkTrouble, Trouble } from './scenario.js';
+import type { LinkTrouble, Trouble } from './scenario.ts';
 
 /** Renders the content of `run/links.json`, which the nodes read. */
 export function linksFileOf(troubles: readonly LinkTrouble[]): string {

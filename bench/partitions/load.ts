@@ -7,8 +7,8 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeClient } from './cluster.js';
-import type { Acknowledgement } from './windows.js';
+import type { NodeClient } from './cluster.ts';
+import type { Acknowledgement } from './windows.ts';
 
 const KEY_COUNT = 32;
 const READ_SHARE = 0.25;

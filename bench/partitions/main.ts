@@ -10,16 +10,16 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readArguments } from '../harness/arguments.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { reportTargets, say } from '../harness/targets.js';
-import type { PartitionedSystem } from './cluster.js';
-import { etcdBehindProxies } from './etcd-cluster.js';
-import { partitionedOmnikv } from './omnikv-cluster.js';
-import { plotRuns } from './plot.js';
-import { renderRuns, targetsOf, type Run } from './report.js';
-import { runScenario, type RunOptions } from './run-scenario.js';
-import { DEFAULT_SCENARIOS, scenariosNamed, type Scenario } from './scenario.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { reportTargets, say } from '../harness/targets.ts';
+import type { PartitionedSystem } from './cluster.ts';
+import { etcdBehindProxies } from './etcd-cluster.ts';
+import { partitionedOmnikv } from './omnikv-cluster.ts';
+import { plotRuns } from './plot.ts';
+import { renderRuns, targetsOf, type Run } from './report.ts';
+import { runScenario, type RunOptions } from './run-scenario.ts';
+import { DEFAULT_SCENARIOS, scenariosNamed, type Scenario } from './scenario.ts';
 
 const OTHERS: readonly PartitionedSystem[] = [etcdBehindProxies];
 

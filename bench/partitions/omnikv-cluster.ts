@@ -7,20 +7,20 @@
 import { execFile } from 'node:child_process';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { startRecording } from '../../src/core/tools/checker/recording.js';
-import { nodeStatus, openHandle, type Client } from '../../src/core/runtime/client/index.js';
-import { Handle } from '../omnikv/handle.js';
-import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.js';
+import { startRecording } from '../../src/core/tools/checker/recording.ts';
+import { nodeStatus, openHandle, type Client } from '../../src/core/runtime/client/index.ts';
+import { Handle } from '../omnikv/handle.ts';
+import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.ts';
 import {
   CALL_DEADLINE_MS,
   VIEW_DEADLINE_MS,
   type Cluster,
   type NodeView,
   type PartitionedSystem,
-} from './cluster.js';
-import { linksFileOf, roundOf } from './links-file.js';
-import type { LinkTrouble } from './scenario.js';
-import { SharedHistory } from './shared-history.js';
+} from './cluster.ts';
+import { linksFileOf, roundOf } from './links-file.ts';
+import type { LinkTrouble } from './scenario.ts';
+import { SharedHistory } from './shared-history.ts';
 
 /** The maximum number of writes in flight at one node, including the probe's. */
 const MAX_SESSIONS = 256;

@@ -5,8 +5,8 @@
  * A panel shows the first repetition. The time of the cut has a grey background.
  */
 
-import { groupsOf, type Run } from './report.js';
-import { WINDOW_MS, windowsOf, type Acknowledgement } from './windows.js';
+import { groupsOf, type Run } from './report.ts';
+import { WINDOW_MS, windowsOf, type Acknowledgement } from './windows.ts';
 
 const WIDTH = 900;
 const LEFT = 70;

@@ -1,9 +1,9 @@
 /** Renders the runs as a table, and compares them with their targets. */
 
-import { median, renderTable } from '../harness/figures.js';
-import type { Target } from '../harness/targets.js';
-import type { ScenarioRun } from './run-scenario.js';
-import type { ScenarioName } from './scenario.js';
+import { median, renderTable } from '../harness/figures.ts';
+import type { Target } from '../harness/targets.ts';
+import type { ScenarioRun } from './run-scenario.ts';
+import type { ScenarioName } from './scenario.ts';
 
 export interface Run extends ScenarioRun {
   readonly system: string;

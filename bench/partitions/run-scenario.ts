@@ -4,10 +4,10 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster, NodeClient } from './cluster.js';
-import { Load } from './load.js';
-import { rolesOf, type Roles, type Scenario, type ScenarioName } from './scenario.js';
-import { viewsOf, Watch } from './watch.js';
+import type { Cluster, NodeClient } from './cluster.ts';
+import { Load } from './load.ts';
+import { rolesOf, type Roles, type Scenario, type ScenarioName } from './scenario.ts';
+import { viewsOf, Watch } from './watch.ts';
 import {
   availabilityOf,
   emptyWindows,
@@ -16,7 +16,7 @@ import {
   levelAfterMs,
   newLeaderMs,
   type Acknowledgement,
-} from './windows.js';
+} from './windows.ts';
 
 const WARM_UP_MS = 1_000;
 /** This is shorter than etcd's election timeout, because the leader must not change meanwhile. */

@@ -1,8 +1,8 @@
 /** Polls every node for its leadership and its decided index. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster, NodeView } from './cluster.js';
-import type { Sample } from './windows.js';
+import type { Cluster, NodeView } from './cluster.ts';
+import type { Sample } from './windows.ts';
 
 const POLL_MS = 40;
 

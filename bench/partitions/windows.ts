@@ -4,7 +4,7 @@
  * All times are milliseconds since the load began.
  */
 
-import type { NodeView } from './cluster.js';
+import type { NodeView } from './cluster.ts';
 
 export const WINDOW_MS = 100;
 

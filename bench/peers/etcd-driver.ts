@@ -1,9 +1,9 @@
 /** etcd's Go client, which runs a whole load by itself and single calls through a pipe. */
 
-import { Latencies } from '../load/latencies.js';
-import type { StartLoad } from '../load/measure.js';
-import type { Driver, DriverOptions } from '../systems/system.js';
-import { startEtcdLoad } from './etcd-load.js';
+import { Latencies } from '../load/latencies.ts';
+import type { StartLoad } from '../load/measure.ts';
+import type { Driver, DriverOptions } from '../systems/system.ts';
+import { startEtcdLoad } from './etcd-load.ts';
 
 interface Samples {
   /** The start and the end of each call, in milliseconds since the measured time began. */

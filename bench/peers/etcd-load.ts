@@ -6,10 +6,10 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-import { startLineProcess, type LineProcess } from '../harness/line-process.js';
+import { startLineProcess, type LineProcess } from '../harness/line-process.ts';
 
 /** `npm run bench:peers` builds both programs, in the version that go.mod names. */
-const BIN = new URL('../../../bench/peers/etcd/bin/', import.meta.url);
+const BIN = new URL('etcd/bin/', import.meta.url);
 export const ETCD_SERVER = fileURLToPath(new URL('etcd', BIN));
 const ETCD_LOAD = fileURLToPath(new URL('etcd-load', BIN));
 

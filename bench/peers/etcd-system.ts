@@ -2,10 +2,10 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { freePorts } from '../ports.js';
-import { startProcess, stopAll, untilReady } from '../processes.js';
-import type { RunningNode, System } from '../systems/system.js';
-import { ETCD_SERVER, missingEtcd } from './etcd-load.js';
+import { freePorts } from '../ports.ts';
+import { startProcess, stopAll, untilReady } from '../processes.ts';
+import type { RunningNode, System } from '../systems/system.ts';
+import { ETCD_SERVER, missingEtcd } from './etcd-load.ts';
 
 interface Status {
   readonly header: { readonly member_id: string };

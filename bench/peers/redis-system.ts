@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdir } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { startProcess, stopProcess, untilReady } from '../processes.js';
+import { startProcess, stopProcess, untilReady } from '../processes.ts';
 
 export interface RunningRedis {
   readonly socketPath: string;

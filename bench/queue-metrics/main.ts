@@ -6,14 +6,14 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { nodeClock } from '../../src/core/io/platform/node/node-clock.js';
-import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.js';
-import { Exposition } from '../../src/core/runtime/server/monitor/exposition.js';
-import { QueueWatch } from '../../src/core/runtime/server/queues/queue-watch.js';
-import { readArguments } from '../harness/arguments.js';
-import { runScript } from '../harness/script.js';
-import { reportTargets, say, type Target } from '../harness/targets.js';
-import { Filler, LIBRARIES } from './stores.js';
+import { nodeClock } from '../../src/core/io/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.ts';
+import { Exposition } from '../../src/core/runtime/server/monitor/exposition.ts';
+import { QueueWatch } from '../../src/core/runtime/server/queues/queue-watch.ts';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript } from '../harness/script.ts';
+import { reportTargets, say, type Target } from '../harness/targets.ts';
+import { Filler, LIBRARIES } from './stores.ts';
 
 const ABANDONED_JOBS = 500;
 /** This is more often than most set-ups scrape. */

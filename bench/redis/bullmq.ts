@@ -1,6 +1,6 @@
 /** BullMQ from test/redis-clients/, with the types of the part that the benchmarks use. */
 
-import { requireLibrary } from './ioredis.js';
+import { requireLibrary } from './ioredis.ts';
 
 export interface Closable {
   on(event: 'error', listener: (error: Error) => void): this;

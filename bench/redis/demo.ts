@@ -7,13 +7,13 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { untilReady } from '../processes.js';
-import { median, renderTable } from '../harness/figures.js';
-import { say } from '../harness/targets.js';
-import { JobLoad, type JobCounts } from './job-load.js';
-import { omnikvWithGateway, strictRedisWithSentinel, type Replicated } from './replicated.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { untilReady } from '../processes.ts';
+import { median, renderTable } from '../harness/figures.ts';
+import { say } from '../harness/targets.ts';
+import { JobLoad, type JobCounts } from './job-load.ts';
+import { omnikvWithGateway, strictRedisWithSentinel, type Replicated } from './replicated.ts';
 
 const HEALTHY_MS = 1_500;
 const OUTAGE_TIMEOUT_MS = 120_000;

@@ -28,9 +28,8 @@ export type RedisAddress =
       readonly natMap: Readonly<Record<string, HostAndPort>>;
     };
 
-/** The path leads from `build/bench/redis/` to the repository's root. */
 export const requireLibrary = createRequire(
-  new URL('../../../test/redis-clients/package.json', import.meta.url),
+  new URL('../../test/redis-clients/package.json', import.meta.url),
 );
 
 /** The client reconnects by itself. */

@@ -4,9 +4,9 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { untilReady } from '../processes.js';
-import { loadBullMq, type Closable, type Queue } from './bullmq.js';
-import type { RedisAddress } from './ioredis.js';
+import { untilReady } from '../processes.ts';
+import { loadBullMq, type Closable, type Queue } from './bullmq.ts';
+import type { RedisAddress } from './ioredis.ts';
 
 const QUEUE = 'jobs';
 const PAUSE_MS = 10;

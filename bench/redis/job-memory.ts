@@ -1,14 +1,14 @@
 /** The memory that waiting BullMQ jobs need in one node, against what they need in Redis. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withStarted } from '../harness/script.js';
-import type { Comparison } from '../harness/comparison.js';
-import { statusOf } from '../omnikv/omnikv-system.js';
-import { startRedis } from '../peers/redis-system.js';
-import { residentMb } from '../processes.js';
-import { say } from '../harness/targets.js';
-import { loadBullMq } from './bullmq.js';
-import { omnikvWithGateway, socketOf } from './replicated.js';
+import { withStarted } from '../harness/script.ts';
+import type { Comparison } from '../harness/comparison.ts';
+import { statusOf } from '../omnikv/omnikv-system.ts';
+import { startRedis } from '../peers/redis-system.ts';
+import { residentMb } from '../processes.ts';
+import { say } from '../harness/targets.ts';
+import { loadBullMq } from './bullmq.ts';
+import { omnikvWithGateway, socketOf } from './replicated.ts';
 
 const JOBS_PER_BULK = 500;
 

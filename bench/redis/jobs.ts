@@ -1,11 +1,11 @@
 /** BullMQ jobs that do nothing, added as fast as possible or at a fixed rate. */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
-import { cpuMsOf, untilReady } from '../processes.js';
-import { loadBullMq, type Queue, type Worker } from './bullmq.js';
-import { openRedis, type RedisClient } from './ioredis.js';
-import type { Endpoint, Servers } from './servers.js';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.ts';
+import { cpuMsOf, untilReady } from '../processes.ts';
+import { loadBullMq, type Queue, type Worker } from './bullmq.ts';
+import { openRedis, type RedisClient } from './ioredis.ts';
+import type { Endpoint, Servers } from './servers.ts';
 
 export const JOB_CONCURRENCY = 50;
 const JOB_OPTIONS = { removeOnComplete: true };

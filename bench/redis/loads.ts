@@ -2,10 +2,10 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { closedLoopRate, type Call } from '../load/closed-loop-rate.js';
-import { withRedis } from './ioredis.js';
-import { JOB_CONCURRENCY, jobRate } from './jobs.js';
-import type { Endpoint } from './servers.js';
+import { closedLoopRate, type Call } from '../load/closed-loop-rate.ts';
+import { withRedis } from './ioredis.ts';
+import { JOB_CONCURRENCY, jobRate } from './jobs.ts';
+import type { Endpoint } from './servers.ts';
 
 const CALLER_COUNT = 256;
 const KEY_COUNT = 1_000;

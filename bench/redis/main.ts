@@ -10,24 +10,24 @@
  * every link between omnikv's nodes by this many milliseconds in each direction.
  */
 
-import { readArguments } from '../harness/arguments.js';
-import { runScript, withStarted } from '../harness/script.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript, withStarted } from '../harness/script.ts';
 import {
   compare,
   summaryOf,
   targetOf,
   type Comparison,
   type Rounds,
-} from '../harness/comparison.js';
-import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { missingFor } from '../peers/missing.js';
-import { reportTargets } from '../harness/targets.js';
-import { withRedis } from './ioredis.js';
-import { compareJobMemory } from './job-memory.js';
-import { pacedJobs, type PacedFigures } from './jobs.js';
-import { LOAD_ROWS } from './loads.js';
-import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.js';
-import { peerNamed, startOmnikv, type Servers } from './servers.js';
+} from '../harness/comparison.ts';
+import { runOmnikv } from '../omnikv/omnikv-system.ts';
+import { missingFor } from '../peers/missing.ts';
+import { reportTargets } from '../harness/targets.ts';
+import { withRedis } from './ioredis.ts';
+import { compareJobMemory } from './job-memory.ts';
+import { pacedJobs, type PacedFigures } from './jobs.ts';
+import { LOAD_ROWS } from './loads.ts';
+import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.ts';
+import { peerNamed, startOmnikv, type Servers } from './servers.ts';
 
 /** The first row meets new processes, and V8 needs about ten seconds to compile their hot code. */
 const COLD_START_ROUNDS = 3;

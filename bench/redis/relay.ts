@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
-import type { HostAndPort } from './ioredis.js';
+import type { HostAndPort } from './ioredis.ts';
 
 export class Relay {
   private readonly target: HostAndPort;

@@ -4,12 +4,12 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runOmnikv, statusOf, type StatusOfNode } from '../omnikv/omnikv-system.js';
-import { missingFor } from '../peers/missing.js';
-import { freePorts } from '../ports.js';
-import { startProcess, stopAll, untilReady } from '../processes.js';
-import { infoField, withRedis, type HostAndPort, type RedisAddress } from './ioredis.js';
-import { Relay } from './relay.js';
+import { runOmnikv, statusOf, type StatusOfNode } from '../omnikv/omnikv-system.ts';
+import { missingFor } from '../peers/missing.ts';
+import { freePorts } from '../ports.ts';
+import { startProcess, stopAll, untilReady } from '../processes.ts';
+import { infoField, withRedis, type HostAndPort, type RedisAddress } from './ioredis.ts';
+import { Relay } from './relay.ts';
 
 export interface Replicated {
   readonly address: RedisAddress;

@@ -2,12 +2,12 @@
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { builtCommit, commitOf } from '../gate/builds.js';
-import { commandOf, runOmnikv } from '../omnikv/omnikv-system.js';
-import { startRedis, type RunningRedis } from '../peers/redis-system.js';
-import { freePorts } from '../ports.js';
-import { untilReady } from '../processes.js';
-import { withRedis } from './ioredis.js';
+import { builtCommit, commitOf } from '../gate/builds.ts';
+import { commandOf, runOmnikv } from '../omnikv/omnikv-system.ts';
+import { startRedis, type RunningRedis } from '../peers/redis-system.ts';
+import { freePorts } from '../ports.ts';
+import { untilReady } from '../processes.ts';
+import { withRedis } from './ioredis.ts';
 
 export interface Endpoint {
   readonly path: string;

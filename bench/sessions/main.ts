@@ -7,15 +7,15 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { format } from '../harness/comparison.js';
-import { reportRows, rowOf } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { fill, longestWaitDuring, type CommandOf } from '../large-store/fill.js';
-import { runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
-import { residentMb } from '../processes.js';
-import { withRedis } from '../redis/ioredis.js';
-import { peerNamed, startOmnikv } from '../redis/servers.js';
+import { readArguments } from '../harness/arguments.ts';
+import { format } from '../harness/comparison.ts';
+import { reportRows, rowOf } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { fill, longestWaitDuring, type CommandOf } from '../large-store/fill.ts';
+import { runOmnikv, statusOf } from '../omnikv/omnikv-system.ts';
+import { residentMb } from '../processes.ts';
+import { withRedis } from '../redis/ioredis.ts';
+import { peerNamed, startOmnikv } from '../redis/servers.ts';
 
 /** What a session counts under the quota. */
 const SESSION_BYTES = 336;

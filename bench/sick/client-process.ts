@@ -1,13 +1,13 @@
 /**
  * omnikv's client for the sick nodes. bench/peers/etcd/sick.go does the same for etcd.
  *
- * node client-process.js DIRECTORY SETTINGS_JSON
+ * node client-process.ts DIRECTORY SETTINGS_JSON
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'omnikv/client';
-import { keyName } from '../load/keys.js';
-import type { ClientReport, ClientSettings, Write } from './clients.js';
+import { keyName } from '../load/keys.ts';
+import type { ClientReport, ClientSettings, Write } from './clients.ts';
 
 const KEY_COUNT = 1_000;
 

@@ -1,12 +1,12 @@
 /** Each system's client runs in a process of its own, holds a lock, and writes at a fixed rate. */
 
 import { fileURLToPath } from 'node:url';
-import { startLineProcess, type LineProcess } from '../harness/line-process.js';
-import { interruption } from '../harness/script.js';
-import { startEtcdLoad } from '../peers/etcd-load.js';
-import type { RunningSystem } from '../systems/system.js';
+import { startLineProcess, type LineProcess } from '../harness/line-process.ts';
+import { interruption } from '../harness/script.ts';
+import { startEtcdLoad } from '../peers/etcd-load.ts';
+import type { RunningSystem } from '../systems/system.ts';
 
-const CLIENT_PROCESS = fileURLToPath(new URL('./client-process.js', import.meta.url));
+const CLIENT_PROCESS = fileURLToPath(new URL('./client-process.ts', import.meta.url));
 
 /** The TTL is omnikv's default for locks. */
 const CLIENT_SETTINGS = { intervalMs: 20, deadlineMs: 10_000, ttlMs: 10_000 };

@@ -3,7 +3,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { interruption } from '../harness/script.js';
+import { interruption } from '../harness/script.ts';
 
 const STALL_MS = 3_600_000;
 /** The pause is shorter than either system's election timeout, so the leader never looks dead. */

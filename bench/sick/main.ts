@@ -10,11 +10,11 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
-import { interruption, runScript, withDirectory } from '../harness/script.js';
-import { missingFor } from '../peers/missing.js';
+import { interruption, runScript, withDirectory } from '../harness/script.ts';
+import { missingFor } from '../peers/missing.ts';
 
-const SOURCE = fileURLToPath(new URL('../../../bench/sick/slow-disk.c', import.meta.url));
-const TRIALS = fileURLToPath(new URL('./trials-process.js', import.meta.url));
+const SOURCE = fileURLToPath(new URL('slow-disk.c', import.meta.url));
+const TRIALS = fileURLToPath(new URL('./trials-process.ts', import.meta.url));
 
 await runScript('sick', async () => {
   const missing = missingFor({ program: 'cc', debianPackage: 'gcc' });

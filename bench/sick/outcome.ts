@@ -1,9 +1,9 @@
 /** What a client saw during a fault, and how that compares with etcd. */
 
-import { format, formatRatio } from '../harness/comparison.js';
-import { median } from '../harness/figures.js';
-import type { Row } from '../harness/rows.js';
-import type { ClientReport } from './clients.js';
+import { format, formatRatio } from '../harness/comparison.ts';
+import { median } from '../harness/figures.ts';
+import type { Row } from '../harness/rows.ts';
+import type { ClientReport } from './clients.ts';
 
 /** A single run cannot tell gaps apart that differ by less than this factor. */
 const MAX_GAP_RATIO = 1.5;

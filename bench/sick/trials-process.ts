@@ -1,16 +1,16 @@
 /** Runs each fault on a new cluster of each system. main.ts starts this script under slow-disk.c. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { reportRows, type Row } from '../harness/rows.js';
-import { runScript } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { requireInstalled } from '../load/run.js';
-import { systemsAgainst, type MeasuredSystem } from '../systems/systems.js';
-import { withSystem } from '../systems/use-system.js';
-import { startEtcdClient, startOmnikvClient, type ClientReport } from './clients.js';
-import { FAULTS, type Fault } from './faults.js';
-import { compareOutcomes, describe, outcomeOf, type Outcome } from './outcome.js';
+import { readArguments } from '../harness/arguments.ts';
+import { reportRows, type Row } from '../harness/rows.ts';
+import { runScript } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { requireInstalled } from '../load/run.ts';
+import { systemsAgainst, type MeasuredSystem } from '../systems/systems.ts';
+import { withSystem } from '../systems/use-system.ts';
+import { startEtcdClient, startOmnikvClient, type ClientReport } from './clients.ts';
+import { FAULTS, type Fault } from './faults.ts';
+import { compareOutcomes, describe, outcomeOf, type Outcome } from './outcome.ts';
 
 /** The writes run for this long before the fault, and again after it. */
 const HEALTHY_MS = 2_000;

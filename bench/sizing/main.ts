@@ -8,19 +8,19 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readArguments } from '../harness/arguments.js';
-import { format, type Comparison } from '../harness/comparison.js';
-import { median } from '../harness/figures.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript } from '../harness/script.js';
-import { keyName } from '../load/keys.js';
-import { residentMb } from '../processes.js';
-import type { RunningSystem } from '../systems/system.js';
-import { omnikvAlone } from '../systems/systems.js';
-import { connectTo, withSystem } from '../systems/use-system.js';
-import { restartFollowerMs } from './restart.js';
-import { measureSnapshots } from './snapshots.js';
-import { WRITERS } from './writes.js';
+import { readArguments } from '../harness/arguments.ts';
+import { format, type Comparison } from '../harness/comparison.ts';
+import { median } from '../harness/figures.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript } from '../harness/script.ts';
+import { keyName } from '../load/keys.ts';
+import { residentMb } from '../processes.ts';
+import type { RunningSystem } from '../systems/system.ts';
+import { omnikvAlone } from '../systems/systems.ts';
+import { connectTo, withSystem } from '../systems/use-system.ts';
+import { restartFollowerMs } from './restart.ts';
+import { measureSnapshots } from './snapshots.ts';
+import { WRITERS } from './writes.ts';
 
 /** The goal for a million keys. */
 const MAX_BYTES_PER_KEY = 240;

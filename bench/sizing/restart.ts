@@ -1,7 +1,7 @@
-import { nodeStatus, openHandle } from '../../src/core/runtime/client/index.js';
-import { say } from '../harness/targets.js';
-import { nodesOf, runOmnikv, statusOf } from '../omnikv/omnikv-system.js';
-import { untilReady } from '../processes.js';
+import { nodeStatus, openHandle } from '../../src/core/runtime/client/index.ts';
+import { say } from '../harness/targets.ts';
+import { nodesOf, runOmnikv, statusOf } from '../omnikv/omnikv-system.ts';
+import { untilReady } from '../processes.ts';
 
 /**
  * Kills a follower with SIGKILL, and returns the time from the start of `omnikv recover` until the

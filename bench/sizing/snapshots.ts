@@ -2,9 +2,9 @@
 
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { median } from '../harness/figures.js';
-import { isWritingSnapshot, snapshotFiles } from '../snapshot-files.js';
-import { nowMs, whileWriting, type Span } from './writes.js';
+import { median } from '../harness/figures.ts';
+import { isWritingSnapshot, snapshotFiles } from '../snapshot-files.ts';
+import { nowMs, whileWriting, type Span } from './writes.ts';
 
 const POLL_MS = 20;
 /** After a snapshot is written, the node reads it back and trims its log. */

@@ -1,15 +1,15 @@
 /**
  * Puts over the same keys until its input ends, and then prints when the puts were acknowledged.
  *
- * node writes-process.js LOAD_JSON
+ * node writes-process.ts LOAD_JSON
  *
  * The arrays are allocated once, because copying a long list would pause the callers for longer
  * than the cluster does.
  */
 
 import { connect } from 'omnikv/client';
-import { keyName } from '../load/keys.js';
-import { nowMs, WRITERS, type Burst, type WriteLoad } from './writes.js';
+import { keyName } from '../load/keys.ts';
+import { nowMs, WRITERS, type Burst, type WriteLoad } from './writes.ts';
 
 /** An hour. Only the pages that are written use memory. */
 const MAX_MS = 3_600_000;

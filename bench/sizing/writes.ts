@@ -2,10 +2,10 @@
 
 import { fileURLToPath } from 'node:url';
 
-import { startLineProcess } from '../harness/line-process.js';
+import { startLineProcess } from '../harness/line-process.ts';
 
 export const WRITERS = 256;
-const WRITES_PROCESS = fileURLToPath(new URL('./writes-process.js', import.meta.url));
+const WRITES_PROCESS = fileURLToPath(new URL('./writes-process.ts', import.meta.url));
 
 /** The wall-clock time, which both processes share. */
 export const nowMs = (): number => performance.timeOrigin + performance.now();

@@ -1,10 +1,10 @@
 /** The skeleton's client, which sends all calls over one connection. */
 
 import * as net from 'node:net';
-import type { Connect } from '../systems/system.js';
-import { valueOf } from '../load/values.js';
-import { FrameWriter, readFrames, u32 } from './frames.js';
-import { OPERATION } from './operations.js';
+import type { Connect } from '../systems/system.ts';
+import { valueOf } from '../load/values.ts';
+import { FrameWriter, readFrames, u32 } from './frames.ts';
+import { OPERATION } from './operations.ts';
 
 export const connect: Connect = async ({ address, valueBytes }) => {
   const socket = net.connect(address);

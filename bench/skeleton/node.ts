@@ -6,13 +6,13 @@
  * majority. The skeleton has no elections, recovery or checksums, so it only serves as an upper
  * bound.
  *
- * node node.js leader|follower SOCKET FILE [FOLLOWER_SOCKET…]
+ * node node.ts leader|follower SOCKET FILE [FOLLOWER_SOCKET…]
  */
 
 import * as net from 'node:net';
-import { AppendFile } from './append-file.js';
-import { FrameWriter, readFrames, u32 } from './frames.js';
-import { OPERATION } from './operations.js';
+import { AppendFile } from './append-file.ts';
+import { FrameWriter, readFrames, u32 } from './frames.ts';
+import { OPERATION } from './operations.ts';
 
 const [role, socketPath, filePath, ...followerPaths] = process.argv.slice(2);
 if (socketPath === undefined || filePath === undefined)

@@ -4,10 +4,10 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { stopAll } from '../processes.js';
-import type { RunningNode, System } from '../systems/system.js';
+import { stopAll } from '../processes.ts';
+import type { RunningNode, System } from '../systems/system.ts';
 
-const ENTRY = fileURLToPath(new URL('./node.js', import.meta.url));
+const ENTRY = fileURLToPath(new URL('./node.ts', import.meta.url));
 
 async function startNode(args: readonly string[]): Promise<ChildProcess> {
   const child = spawn(process.execPath, [ENTRY, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });

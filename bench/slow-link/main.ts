@@ -10,15 +10,15 @@ import { readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-import { readArguments } from '../harness/arguments.js';
-import { reportRows, rowOf, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { BIN } from '../omnikv/omnikv-system.js';
-import { startProcess, stopProcess, untilReady } from '../processes.js';
-import { withRedis } from '../redis/ioredis.js';
-import type { LinkShape } from './link.js';
-import { Sites, type Builds } from './sites.js';
+import { readArguments } from '../harness/arguments.ts';
+import { reportRows, rowOf, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { BIN } from '../omnikv/omnikv-system.ts';
+import { startProcess, stopProcess, untilReady } from '../processes.ts';
+import { withRedis } from '../redis/ioredis.ts';
+import type { LinkShape } from './link.ts';
+import { Sites, type Builds } from './sites.ts';
 
 const ROOT = dirname(dirname(BIN));
 const TIMEOUT_MS = 300_000;

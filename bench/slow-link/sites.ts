@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { commandOf } from '../omnikv/omnikv-system.js';
-import { freePorts } from '../ports.js';
-import { NarrowLink, type LinkShape } from './link.js';
+import { commandOf } from '../omnikv/omnikv-system.ts';
+import { freePorts } from '../ports.ts';
+import { NarrowLink, type LinkShape } from './link.ts';
 
 const SITES = ['far', 'second', 'first'] as const;
 type Site = (typeof SITES)[number];

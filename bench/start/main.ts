@@ -10,13 +10,13 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { readArguments } from '../harness/arguments.js';
-import { runScript } from '../harness/script.js';
-import { withSystem } from '../systems/use-system.js';
-import { besideNode, millisecondsOf, nodeStartMs } from './node-start.js';
-import { BIN, runOmnikv } from '../omnikv/omnikv-system.js';
-import { omnikvAlone } from '../systems/systems.js';
-import { reportTargets, say, type Target } from '../harness/targets.js';
+import { readArguments } from '../harness/arguments.ts';
+import { runScript } from '../harness/script.ts';
+import { withSystem } from '../systems/use-system.ts';
+import { besideNode, millisecondsOf, nodeStartMs } from './node-start.ts';
+import { BIN, runOmnikv } from '../omnikv/omnikv-system.ts';
+import { omnikvAlone } from '../systems/systems.ts';
+import { reportTargets, say, type Target } from '../harness/targets.ts';
 
 const MAX_RATIO = 1.6;
 const MAX_START_RATIO = 25;
@@ -25,7 +25,7 @@ const MAX_TEST_RATIOS = new Map([
   [1, 7],
   [3, 12],
 ]);
-const TEST_CLUSTER = fileURLToPath(new URL('test-cluster.js', import.meta.url));
+const TEST_CLUSTER = fileURLToPath(new URL('test-cluster.ts', import.meta.url));
 
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   get: ['get', 'key'],

@@ -5,8 +5,8 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { median } from '../harness/figures.js';
-import type { Target } from '../harness/targets.js';
+import { median } from '../harness/figures.ts';
+import type { Target } from '../harness/targets.ts';
 
 const run = promisify(execFile);
 const NODE = 'node -e 0';

@@ -3,9 +3,9 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { commandOf, statusOf } from '../omnikv/omnikv-system.js';
-import type { Job, Setting, SweepRow } from './job.js';
-import { commandsOf, fill, INPUTS, jobOf, numbersOf, send, type Command } from './redis-inputs.js';
+import { commandOf, statusOf } from '../omnikv/omnikv-system.ts';
+import type { Job, Setting, SweepRow } from './job.ts';
+import { commandsOf, fill, INPUTS, jobOf, numbersOf, send, type Command } from './redis-inputs.ts';
 
 interface Steps {
   /** The command that creates the row's input, once. */

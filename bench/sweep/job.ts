@@ -1,8 +1,8 @@
 /** What a row of the sweep is given, and what it provides. */
 
-import type { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import type { RedisClient } from '../redis/ioredis.js';
-import type { Servers } from '../redis/servers.js';
+import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { RedisClient } from '../redis/ioredis.ts';
+import type { Servers } from '../redis/servers.ts';
 
 /** One of the compared systems. */
 export interface Side extends Servers {

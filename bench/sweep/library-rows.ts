@@ -6,8 +6,8 @@ import { pathToFileURL } from 'node:url';
 import type * as ClientLibrary from 'omnikv/client';
 import type * as Library from 'omnikv';
 
-import { times, type Job, type Setting, type SweepRow } from './job.js';
-import { fill, INPUTS, pageOf, type Input } from './redis-inputs.js';
+import { times, type Job, type Setting, type SweepRow } from './job.ts';
+import { fill, INPUTS, pageOf, type Input } from './redis-inputs.ts';
 
 type Store = Awaited<ReturnType<typeof ClientLibrary.connect>>;
 

@@ -6,18 +6,18 @@
 
 import { join } from 'node:path';
 
-import { builtCommit, commitOf } from '../gate/builds.js';
-import { readArguments } from '../harness/arguments.js';
-import { median, renderTable } from '../harness/figures.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { say } from '../harness/targets.js';
-import { commandOf, ROOT } from '../omnikv/omnikv-system.js';
-import { peerNamed, startOmnikv } from '../redis/servers.js';
-import { COMMAND_ROWS } from './command-rows.js';
-import type { Side } from './job.js';
-import { LIBRARY_ROWS } from './library-rows.js';
-import { measureRow, type Cost } from './measure.js';
-import { REDIS_ROWS } from './redis-rows.js';
+import { builtCommit, commitOf } from '../gate/builds.ts';
+import { readArguments } from '../harness/arguments.ts';
+import { median, renderTable } from '../harness/figures.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { say } from '../harness/targets.ts';
+import { commandOf, ROOT } from '../omnikv/omnikv-system.ts';
+import { peerNamed, startOmnikv } from '../redis/servers.ts';
+import { COMMAND_ROWS } from './command-rows.ts';
+import type { Side } from './job.ts';
+import { LIBRARY_ROWS } from './library-rows.ts';
+import { measureRow, type Cost } from './measure.ts';
+import { REDIS_ROWS } from './redis-rows.ts';
 
 const OWN = 'this checkout';
 /** Without these, the first rows would pay for compiling the code that all commands share. */

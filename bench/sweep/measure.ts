@@ -5,10 +5,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { median } from '../harness/figures.js';
-import { openRedis, type RedisClient } from '../redis/ioredis.js';
-import type { Job, Side, SweepRow } from './job.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { median } from '../harness/figures.ts';
+import { openRedis, type RedisClient } from '../redis/ioredis.ts';
+import type { Job, Side, SweepRow } from './job.ts';
 
 export interface SweepOptions {
   readonly size: number;

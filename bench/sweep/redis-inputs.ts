@@ -1,7 +1,7 @@
 /** The keys that the Redis rows work on, and how their commands are sent. */
 
-import type { RedisClient } from '../redis/ioredis.js';
-import { times, type Setting } from './job.js';
+import type { RedisClient } from '../redis/ioredis.ts';
+import { times, type Setting } from './job.ts';
 
 /** A string is split at its spaces. */
 export type Command = string | readonly (string | number | Buffer)[];

@@ -1,6 +1,6 @@
 /** The rows for each family of Redis commands. */
 
-import { times, type Setting, type SweepRow } from './job.js';
+import { times, type Setting, type SweepRow } from './job.ts';
 import {
   commandsOf,
   fill,
@@ -10,7 +10,7 @@ import {
   send,
   type Command,
   type Input,
-} from './redis-inputs.js';
+} from './redis-inputs.ts';
 
 const PIPELINE_DEPTH = 50;
 const LIBRARY = `#!lua name=sweep

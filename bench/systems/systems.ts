@@ -1,9 +1,9 @@
 /** The systems that can be measured. */
 
-import { omnikv } from '../omnikv/omnikv-system.js';
-import { etcd, etcdTuned } from '../peers/etcd-system.js';
-import { skeleton } from '../skeleton/skeleton-system.js';
-import type { System } from './system.js';
+import { omnikv } from '../omnikv/omnikv-system.ts';
+import { etcd, etcdTuned } from '../peers/etcd-system.ts';
+import { skeleton } from '../skeleton/skeleton-system.ts';
+import type { System } from './system.ts';
 
 export interface MeasuredSystem {
   readonly system: System;
@@ -15,12 +15,12 @@ export function driverUrlOf({ driver }: Pick<MeasuredSystem, 'driver'>): string 
   return new URL(`../${driver}`, import.meta.url).href;
 }
 
-export const omnikvAlone: MeasuredSystem = { system: omnikv, driver: 'omnikv/driver.js' };
+export const omnikvAlone: MeasuredSystem = { system: omnikv, driver: 'omnikv/driver.ts' };
 
 const OTHERS: readonly MeasuredSystem[] = [
-  { system: skeleton, driver: 'skeleton/driver.js' },
-  { system: etcd, driver: 'peers/etcd-driver.js' },
-  { system: etcdTuned, driver: 'peers/etcd-driver.js' },
+  { system: skeleton, driver: 'skeleton/driver.ts' },
+  { system: etcd, driver: 'peers/etcd-driver.ts' },
+  { system: etcdTuned, driver: 'peers/etcd-driver.ts' },
 ];
 
 /**

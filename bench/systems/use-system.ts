@@ -1,8 +1,8 @@
 /** Starts a measured system, connects to it, and puts load on it. */
 
-import { withStarted } from '../harness/script.js';
-import type { LoadResult } from '../load/latencies.js';
-import { measure } from '../load/measure.js';
+import { withStarted } from '../harness/script.ts';
+import type { LoadResult } from '../load/latencies.ts';
+import { measure } from '../load/measure.ts';
 import {
   WARM_UP_MS,
   type Connect,
@@ -10,8 +10,8 @@ import {
   type DriverOptions,
   type RunningSystem,
   type StartOptions,
-} from './system.js';
-import { driverUrlOf, type MeasuredSystem } from './systems.js';
+} from './system.ts';
+import { driverUrlOf, type MeasuredSystem } from './systems.ts';
 
 /** Starts the system in a temporary directory, runs `use`, and stops the system. */
 export async function withSystem<R>(

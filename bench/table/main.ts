@@ -13,15 +13,15 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 
-import { reasonOf } from '../../src/core/base/errors.js';
-import { readArguments } from '../harness/arguments.js';
-import { interruption, runScript } from '../harness/script.js';
-import { ETCD_SERVER } from '../peers/etcd-load.js';
-import { renderTargets, say, type Target } from '../harness/targets.js';
-import { renderSection, withResults } from './page.js';
-import { SECTIONS, type Section } from './sections.js';
+import { reasonOf } from '../../src/core/base/errors.ts';
+import { readArguments } from '../harness/arguments.ts';
+import { interruption, runScript } from '../harness/script.ts';
+import { ETCD_SERVER } from '../peers/etcd-load.ts';
+import { renderTargets, say, type Target } from '../harness/targets.ts';
+import { renderSection, withResults } from './page.ts';
+import { SECTIONS, type Section } from './sections.ts';
 
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const PAGE = 'docs/reference/benchmarks.md';
 const TMPFS_MAGIC = 0x01021994;
 

@@ -1,7 +1,7 @@
 /** Rewrites the generated blocks of docs/reference/benchmarks.md. Two HTML comments enclose each block. */
 
-import type { Row } from '../harness/rows.js';
-import type { Section } from './sections.js';
+import type { Row } from '../harness/rows.ts';
+import type { Section } from './sections.ts';
 
 const END_MARKER = '<!-- end -->';
 /** The block that names the commit and the machine for the whole page. */

@@ -6,12 +6,12 @@
 import { fileURLToPath } from 'node:url';
 import { execaNode } from 'execa';
 
-import { STORE_TITLES } from '../cloud/titles.js';
-import { format, type Comparison } from '../harness/comparison.js';
-import type { Run } from '../partitions/report.js';
-import { median } from '../harness/figures.js';
-import { rowOf, type Row } from '../harness/rows.js';
-import { interruption } from '../harness/script.js';
+import { STORE_TITLES } from '../cloud/titles.ts';
+import { format, type Comparison } from '../harness/comparison.ts';
+import type { Run } from '../partitions/report.ts';
+import { median } from '../harness/figures.ts';
+import { rowOf, type Row } from '../harness/rows.ts';
+import { interruption } from '../harness/script.ts';
 
 export interface Settings {
   readonly repetitions: number;
@@ -59,46 +59,46 @@ const STARTS_PER_REPETITION = 7;
 const PAIRS_PER_REPETITION = 4;
 
 export const SECTIONS: readonly Section[] = [
-  { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('throughput/main.js') },
+  { name: 'throughput', title: 'Puts and gets', measure: comparisonsOf('throughput/main.ts') },
   {
     name: 'coordination',
     title: 'Transactions, locks and watches',
-    measure: comparisonsOf('coordination/main.js', () => '--vs etcd'),
+    measure: comparisonsOf('coordination/main.ts', () => '--vs etcd'),
   },
-  { name: 'tls', title: 'TLS', measure: comparisonsOf('hosts/main.js', () => '--vs etcd --cut 0') },
+  { name: 'tls', title: 'TLS', measure: comparisonsOf('hosts/main.ts', () => '--vs etcd --cut 0') },
   { name: 'failover', title: 'Failover', measure: failoverRows },
   { name: 'partitions', title: 'Partial partitions', measure: partitionRows },
   // One repetition takes four minutes.
-  { name: 'sick', title: 'Sick nodes', measure: () => figuresOf('sick/main.js', '--duration 20') },
+  { name: 'sick', title: 'Sick nodes', measure: () => figuresOf('sick/main.ts', '--duration 20') },
   {
     name: 'overhead',
     title: 'The cost of TTLs and idle watches',
     repeatedLoads: /^Puts/,
-    measure: comparisonsOf('coordination/main.js', () => '--vs puts'),
+    measure: comparisonsOf('coordination/main.ts', () => '--vs puts'),
   },
   {
     name: 'redis',
     title: 'The Redis gateway',
-    measure: comparisonsOf('redis/main.js'),
+    measure: comparisonsOf('redis/main.ts'),
   },
   {
     name: 'latency',
     title: "One caller's latency",
     measure: ({ repetitions, durationSeconds }) =>
-      figuresOf('latency/main.js', `--repetitions ${repetitions} --duration ${durationSeconds}`),
+      figuresOf('latency/main.ts', `--repetitions ${repetitions} --duration ${durationSeconds}`),
   },
   {
     name: 'replicated',
     title: 'Jobs against a replicated Redis',
     repeatedLoads: /jobs/,
-    measure: comparisonsOf('redis/main.js', () => '--vs replicated'),
+    measure: comparisonsOf('redis/main.ts', () => '--vs replicated'),
   },
   {
     name: 'cloud',
     title: 'Jobs on cloud disks and a network',
     columns: Object.values(STORE_TITLES),
     measure: ({ repetitions, durationSeconds }) =>
-      figuresOf('cloud/main.js', `--repetitions ${repetitions} --duration ${durationSeconds}`),
+      figuresOf('cloud/main.ts', `--repetitions ${repetitions} --duration ${durationSeconds}`),
   },
   {
     name: 'tools',
@@ -106,12 +106,12 @@ export const SECTIONS: readonly Section[] = [
     repeatedLoads: /^BullMQ jobs/,
     measure: async ({ repetitions, durationSeconds }) => [
       ...(await figuresOf<Row[]>(
-        'archive/main.js',
+        'archive/main.ts',
         `--pairs ${PAIRS_PER_REPETITION * repetitions}`,
       )),
-      ...(await figuresOf<Row[]>('import/main.js', `--repetitions ${repetitions}`)),
+      ...(await figuresOf<Row[]>('import/main.ts', `--repetitions ${repetitions}`)),
       ...(await figuresOf<Row[]>(
-        'dashboard/main.js',
+        'dashboard/main.ts',
         `--pairs ${PAIRS_PER_REPETITION * repetitions} --seconds ${durationSeconds}`,
       )),
     ],
@@ -119,30 +119,30 @@ export const SECTIONS: readonly Section[] = [
   {
     name: 'undo',
     title: 'Undo from an archive',
-    measure: () => figuresOf('undo/main.js', '--keys 300000'),
+    measure: () => figuresOf('undo/main.ts', '--keys 300000'),
   },
   {
     name: 'sessions',
     title: 'A store of sessions',
-    measure: () => figuresOf('sessions/main.js', '--keys 200000'),
+    measure: () => figuresOf('sessions/main.ts', '--keys 200000'),
   },
   {
     name: 'hosts',
     title: 'Several hosts',
     repeatedLoads: /^Puts/,
-    measure: comparisonsOf('hosts/main.js', () => '--vs unix'),
+    measure: comparisonsOf('hosts/main.ts', () => '--vs unix'),
   },
   {
     name: 'slow-link',
     title: 'A narrow link',
-    measure: () => figuresOf('slow-link/main.js', '--only set,join,archive,snapshot'),
+    measure: () => figuresOf('slow-link/main.ts', '--only set,join,archive,snapshot'),
   },
   {
     name: 'skeleton',
     title: 'The cost of consensus',
     repeatedLoads: /^Puts/,
     measure: comparisonsOf(
-      'throughput/main.js',
+      'throughput/main.ts',
       () => '--vs skeleton --only puts,one-caller,large-puts',
     ),
   },
@@ -151,15 +151,15 @@ export const SECTIONS: readonly Section[] = [
     title: 'Memory, restarts and snapshots',
     repeatedLoads: /^Puts/,
     measure: async ({ repetitions }) => [
-      ...(await figuresOf<Row[]>('sizing/main.js', `--repetitions ${repetitions}`)),
-      ...(await figuresOf<Row[]>('large-store/main.js', '--keys 3000000')),
+      ...(await figuresOf<Row[]>('sizing/main.ts', `--repetitions ${repetitions}`)),
+      ...(await figuresOf<Row[]>('large-store/main.ts', '--keys 3000000')),
     ],
   },
   {
     name: 'machine',
     title: 'Your own state machine',
     repeatedLoads: /on a follower$/,
-    measure: comparisonsOf('machine/main.js'),
+    measure: comparisonsOf('machine/main.ts'),
   },
   { name: 'core', title: 'The log library', measure: coreRows },
   { name: 'start', title: 'The command line', measure: startRows },
@@ -167,7 +167,7 @@ export const SECTIONS: readonly Section[] = [
     name: 'dev',
     title: 'A server for development',
     columns: ['`omnikv dev`', '`omnikv run --init`', '`redis-server`'],
-    measure: ({ repetitions }) => figuresOf('dev/main.js', `--repetitions ${repetitions}`),
+    measure: ({ repetitions }) => figuresOf('dev/main.ts', `--repetitions ${repetitions}`),
   },
 ];
 
@@ -202,7 +202,7 @@ function comparisonsOf(
 async function failoverRows({ repetitions }: Settings): Promise<Row[]> {
   const count = FAILURES_PER_REPETITION * repetitions;
   const gaps = await figuresOf<Gap[]>(
-    'failover/main.js',
+    'failover/main.ts',
     `--repetitions ${count} --pauses ${count}`,
   );
   return Object.entries(FAILURES).map(([failure, what]) => {
@@ -218,7 +218,7 @@ async function failoverRows({ repetitions }: Settings): Promise<Row[]> {
 
 async function partitionRows({ repetitions }: Settings): Promise<Row[]> {
   const args = `--vs etcd --repetitions ${repetitions} --cut ${CUT_SECONDS} --after 1`;
-  const runs = await figuresOf<Run[]>('partitions/main.js', args);
+  const runs = await figuresOf<Run[]>('partitions/main.ts', args);
   const row = (scenario: string, what: string, describe: (own: readonly Run[]) => string): Row => {
     const cellOf = (system: string): string => {
       const own = runs.filter((run) => run.scenario === scenario && run.system === system);
@@ -259,12 +259,12 @@ function availabilityOf(runs: readonly Run[]): string {
 }
 
 async function coreRows({ repetitions }: Settings): Promise<Row[]> {
-  return (await figuresOf<Comparison[]>('core/main.js', `--pairs ${repetitions}`)).map(rowOf);
+  return (await figuresOf<Comparison[]>('core/main.ts', `--pairs ${repetitions}`)).map(rowOf);
 }
 
 async function startRows({ repetitions }: Settings): Promise<Row[]> {
   const args = `--only get --repetitions ${STARTS_PER_REPETITION * repetitions} --starts 0`;
-  const { node, commands } = await figuresOf<StartTimes>('start/main.js', args);
+  const { node, commands } = await figuresOf<StartTimes>('start/main.ts', args);
   return [
     rowOf({
       what: '`omnikv get` as a process',

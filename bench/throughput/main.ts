@@ -4,9 +4,9 @@
  * npm run bench -- throughput --vs skeleton --only one-caller --repetitions 3 --duration 2
  */
 
-import { readArguments } from '../harness/arguments.js';
-import { loadPuts } from '../systems/use-system.js';
-import { runScript } from '../harness/script.js';
+import { readArguments } from '../harness/arguments.ts';
+import { loadPuts } from '../systems/use-system.ts';
+import { runScript } from '../harness/script.ts';
 import {
   compare,
   targetOf,
@@ -14,8 +14,8 @@ import {
   type Comparison,
   type Contestant,
   type Rounds,
-} from '../harness/comparison.js';
-import { reportTargets } from '../harness/targets.js';
+} from '../harness/comparison.ts';
+import { reportTargets } from '../harness/targets.ts';
 
 /** Each round starts a new load process, whose code V8 must compile. */
 const CLIENT_WARM_UP_MS = 2_000;

@@ -5,16 +5,16 @@
  */
 
 import { join } from 'node:path';
-import { whileArchived } from '../archive/while-archived.js';
-import { readArguments } from '../harness/arguments.js';
-import { format } from '../harness/comparison.js';
-import { reportRows, type Row } from '../harness/rows.js';
-import { runScript, withStarted } from '../harness/script.js';
-import { fill, hashOf, longestWaitDuring, type CommandOf } from '../large-store/fill.js';
-import { runOmnikv } from '../omnikv/omnikv-system.js';
-import { untilReady } from '../processes.js';
-import { withRedis } from '../redis/ioredis.js';
-import { startOmnikv } from '../redis/servers.js';
+import { whileArchived } from '../archive/while-archived.ts';
+import { readArguments } from '../harness/arguments.ts';
+import { format } from '../harness/comparison.ts';
+import { reportRows, type Row } from '../harness/rows.ts';
+import { runScript, withStarted } from '../harness/script.ts';
+import { fill, hashOf, longestWaitDuring, type CommandOf } from '../large-store/fill.ts';
+import { runOmnikv } from '../omnikv/omnikv-system.ts';
+import { untilReady } from '../processes.ts';
+import { withRedis } from '../redis/ioredis.ts';
+import { startOmnikv } from '../redis/servers.ts';
 
 const KINDS: Record<string, { readonly what: string; readonly commandOf: CommandOf }> = {
   hashes: { what: 'hashes', commandOf: hashOf },

@@ -1,5 +1,5 @@
 /**
- * Builds the package into dist/, and unbundled modules for scripts and benchmarks into build/.
+ * Builds the package into dist/.
  *
  * The build does not check types; `npm run typecheck` does.
  */
@@ -9,9 +9,9 @@ import { rmSync } from 'node:fs';
 
 import { writeBundles } from './bundles.js';
 import { writeDeclarations } from './declarations.js';
+import { writeExample } from './example.js';
 import { inRoot, writeOutput } from './files.js';
 import { writeLicences } from './licences.js';
-import { writeModules } from './modules.js';
 import { writePlayground } from './playground.js';
 
 /** With a manifest, oclif starts a command without loading the others. */
@@ -27,13 +27,13 @@ async function writeManifest() {
   writeOutput('oclif.manifest.json', `${JSON.stringify(plugin.manifest)}\n`);
 }
 
-for (const path of ['oclif.manifest.json', 'dist', 'build']) {
+for (const path of ['oclif.manifest.json', 'dist']) {
   rmSync(inRoot(path), { recursive: true, force: true });
 }
 const [moduleIds] = await Promise.all([
   writeBundles(),
   writeDeclarations(),
-  writeModules(),
+  writeExample(),
   writePlayground(),
 ]);
 writeLicences(moduleIds);

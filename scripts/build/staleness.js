@@ -5,10 +5,9 @@ import { join } from 'node:path';
 
 /** The build writes this file last. */
 const MANIFEST = 'oclif.manifest.json';
-const OUTPUTS = [MANIFEST, 'dist', 'build'];
+const OUTPUTS = [MANIFEST, 'dist'];
 const SOURCES = [
   'src',
-  'bench',
   'examples/key-value',
   'scripts/build',
   'package.json',

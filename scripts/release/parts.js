@@ -8,7 +8,7 @@ import { inRoot } from '../build/files.js';
 import { DRILLS } from '../kubernetes/drills/index.js';
 
 /** A test file that matches does more under `OMNIKV_SWEEPS=whole` than in CI. */
-const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.js/;
+const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.ts/;
 
 /**
  * A file belongs to the first part whose pattern matches its path below test/, so that a new file

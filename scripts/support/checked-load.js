@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LineFile } from '../../build/src/cli/operations/line-file.js';
-import { startRecording } from '../../build/src/core/tools/checker/recording.js';
-import { realPorts } from '../../build/src/core/runtime/client/real-ports.js';
-import { runRecordedLoop } from '../../build/src/core/tools/load/index.js';
+import { LineFile } from '../../src/cli/operations/line-file.ts';
+import { startRecording } from '../../src/core/tools/checker/recording.ts';
+import { realPorts } from '../../src/core/runtime/client/real-ports.ts';
+import { runRecordedLoop } from '../../src/core/tools/load/index.ts';
 import { openClient } from './cluster-client.js';
 
 const WORKLOAD = { operation: 'mixed', keyCount: 64, valueSizeBytes: 8, durationMs: Infinity };

@@ -1,9 +1,9 @@
 /** Connects the scripts to the cluster in a directory. */
 
 import { tmpdir } from 'node:os';
-import { findCluster } from '../../build/src/core/management/cluster/index.js';
-import { openHandle } from '../../build/src/core/runtime/client/index.js';
-import { Handle } from '../../build/bench/omnikv/handle.js';
+import { findCluster } from '../../src/core/management/cluster/index.ts';
+import { openHandle } from '../../src/core/runtime/client/index.ts';
+import { Handle } from '../../bench/omnikv/handle.ts';
 
 /** @param {string} directory */
 function clusterOf(directory) {

@@ -1,7 +1,7 @@
 /** A load of BullMQ jobs. Unlike the loads in redis-load.js, it reconnects when a gateway restarts. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { loadBullMq } from '../../build/bench/redis/bullmq.js';
+import { loadBullMq } from '../../bench/redis/bullmq.ts';
 import { repeat } from './redis-load.js';
 
 /** Without a pause, the producer could build up a backlog that only prolongs the run. */

@@ -1,10 +1,10 @@
 /** The base class of the commands with which an admin rotates the certificate authority. */
 
-import { DEFAULT_ROTATION_TIMEOUT_MS } from '../core/base/limits.js';
-import type { StepOptions } from '../core/management/admin/index.js';
-import type { Client } from '../core/runtime/client/index.js';
-import { byDefault, durationFlag } from './base/flags.js';
-import { StoreCommand, type StoreFlags } from './operations/store-command.js';
+import { DEFAULT_ROTATION_TIMEOUT_MS } from '../core/base/limits.ts';
+import type { StepOptions } from '../core/management/admin/index.ts';
+import type { Client } from '../core/runtime/client/index.ts';
+import { byDefault, durationFlag } from './base/flags.ts';
+import { StoreCommand, type StoreFlags } from './operations/store-command.ts';
 
 export function rotationTimeoutFlag() {
   const description = 'how long to wait for the nodes and clients';

@@ -5,19 +5,19 @@
  * of two. It never runs the suggestion.
  */
 
-import { omnikv } from '../core/base/advice/index.js';
-import { OmnikvError } from '../core/base/errors.js';
-import { nearest } from '../core/base/text.js';
-import { flagWordsOf, meantCommand } from './base/extra-words.js';
+import { omnikv } from '../core/base/advice/index.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import { nearest } from '../core/base/text.ts';
+import { flagWordsOf, meantCommand } from './base/extra-words.ts';
 import {
   FOR_DEVELOPMENT,
   MANUAL_WORDS,
   OTHER_FLAGS,
   OTHER_WORDS,
   SERVER_WORDS,
-} from './base/other-words.js';
-import { tutorialLine } from './base/tutorial.js';
-import { quoteForMessage } from './terminal/output.js';
+} from './base/other-words.ts';
+import { tutorialLine } from './base/tutorial.ts';
+import { quoteForMessage } from './terminal/output.ts';
 
 interface HookOptions {
   readonly id: string | undefined;

@@ -6,21 +6,21 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { allPids, typedNames } from '../core/management/admin/index.js';
-import { scanAll } from '../core/runtime/client/scan-pages.js';
+import { allPids, typedNames } from '../core/management/admin/index.ts';
+import { scanAll } from '../core/runtime/client/scan-pages.ts';
 import {
   connectToCluster,
   chooseCluster,
   locateCluster,
   reach,
   type ReachedCluster,
-} from '../core/management/cluster/index.js';
-import { packagePath } from '../core/base/package-path.js';
-import { splitLine } from './syntax/line-syntax.js';
-import { scanKey } from './terminal/render-value.js';
-import { givenDirectory, givenUrl } from './base/arguments.js';
-import { withoutAlias } from './base/alias.js';
-import { looksLikeTtl } from './base/units.js';
+} from '../core/management/cluster/index.ts';
+import { packagePath } from '../core/base/package-path.ts';
+import { splitLine } from './syntax/line-syntax.ts';
+import { scanKey } from './terminal/render-value.ts';
+import { givenDirectory, givenUrl } from './base/arguments.ts';
+import { withoutAlias } from './base/alias.ts';
+import { looksLikeTtl } from './base/units.ts';
 
 const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
@@ -148,7 +148,7 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
     case 'scenario':
       return typedNames.SCENARIOS;
     case 'word': {
-      const { readGlossary } = await import('./glossary.js');
+      const { readGlossary } = await import('./glossary.ts');
       return readGlossary().map(({ word }) => word);
     }
     default:

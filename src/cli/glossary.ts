@@ -7,7 +7,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { packagePath } from '../core/base/package-path.js';
+import { packagePath } from '../core/base/package-path.ts';
 
 const PAGE = packagePath('src/cli/glossary.md');
 

@@ -4,9 +4,9 @@
  */
 
 import { CommandHelp as OclifCommandHelp, Help as OclifHelp } from '@oclif/core/help';
-import { tutorialLine } from './base/tutorial.js';
-import { drawCommandList, drawFirstSteps } from './views/draw-help.js';
-import { Output } from './terminal/output.js';
+import { tutorialLine } from './base/tutorial.ts';
+import { drawCommandList, drawFirstSteps } from './views/draw-help.ts';
+import { Output } from './terminal/output.ts';
 
 class CommandHelp extends OclifCommandHelp {
   /** Omits the summary, which is already printed at the top. */

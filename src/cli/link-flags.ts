@@ -4,8 +4,8 @@
 
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
-import { parseByteRate, parsePercent } from './base/units.js';
-import { durationFlag } from './base/flags.js';
+import { parseByteRate, parsePercent } from './base/units.ts';
+import { durationFlag } from './base/flags.ts';
 
 /** Defines the variadic argument LINKS. */
 export function linksArgument(options: { readonly isRequired: boolean; readonly meaning: string }) {

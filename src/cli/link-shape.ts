@@ -1,7 +1,7 @@
 /** Converts the flags of `link` into the faults to inject. */
 
-import type { LinkShape } from '../core/management/admin/index.js';
-import { usageError } from './base/to-omnikv-error.js';
+import type { LinkShape } from '../core/management/admin/index.ts';
+import { usageError } from './base/to-omnikv-error.ts';
 
 export interface LinkShapeFlags {
   readonly delay?: number | undefined;

@@ -5,9 +5,9 @@
  * log may therefore look torn (partly written), and the command prints a note about that.
  */
 
-import type { LocalCluster } from '../core/management/cluster/index.js';
-import type { FileSystem } from '../core/io/platform/ports/index.js';
-import { ClusterCommand } from './base/cluster-command.js';
+import type { LocalCluster } from '../core/management/cluster/index.ts';
+import type { FileSystem } from '../core/io/platform/ports/index.ts';
+import { ClusterCommand } from './base/cluster-command.ts';
 
 export interface LogTarget {
   readonly pid: number;

@@ -8,11 +8,11 @@
 
 import { homedir } from 'node:os';
 
-import type { Program } from '../core/io/platform/memory/start-flags.js';
-import { prepareArguments, wantsJson } from './base/arguments.js';
-import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './terminal/end-process.js';
-import { Output } from './terminal/output.js';
-import { toOmnikvError } from './base/to-omnikv-error.js';
+import type { Program } from '../core/io/platform/memory/start-flags.ts';
+import { prepareArguments, wantsJson } from './base/arguments.ts';
+import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './terminal/end-process.ts';
+import { Output } from './terminal/output.ts';
+import { toOmnikvError } from './base/to-omnikv-error.ts';
 
 export async function main(argv: readonly string[], rootPath: string): Promise<void> {
   watchStreams();
@@ -21,7 +21,7 @@ export async function main(argv: readonly string[], rootPath: string): Promise<v
   process.on('SIGUSR1', () => undefined);
   completeEnvironment();
   if (argv[0] === 'complete') {
-    const { completeCommandLine } = await import('./complete.js');
+    const { completeCommandLine } = await import('./complete.ts');
     const words = await completeCommandLine(argv[1] ?? '');
     process.stdout.write(words.map((word) => `${word}\n`).join(''));
     await endProcess();
@@ -30,7 +30,7 @@ export async function main(argv: readonly string[], rootPath: string): Promise<v
     const words = prepareArguments(argv);
     const program = programOf(words);
     if (program !== undefined) {
-      const { restartWithFlags } = await import('./base/own-start.js');
+      const { restartWithFlags } = await import('./base/own-start.ts');
       restartWithFlags(program, argv);
     }
     // Otherwise oclif loads TypeScript, or warns that it is missing, if NODE_ENV is test or

@@ -1,25 +1,25 @@
 /** The base class of the commands that change the cluster's membership. */
 
-import { advice, omnikv, type Advice } from '../core/base/advice/index.js';
+import { advice, omnikv, type Advice } from '../core/base/advice/index.ts';
 import {
   changeMembers,
   hostsOf,
   nodesWithHosts,
   readAuthorityOverview,
   readRetiring,
-} from '../core/management/admin/index.js';
+} from '../core/management/admin/index.ts';
 import {
   isRemote,
   localProvisioner,
   NO_PROVISIONER,
   type ReachedCluster,
-} from '../core/management/cluster/index.js';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/base/limits.js';
-import type { Placement } from '../core/io/config/placement.js';
-import { ClusterCommand } from './base/cluster-command.js';
-import { byDefault, durationFlag } from './base/flags.js';
-import { renderMembers } from './views/render-members.js';
-import { warnIfRetiringEnds } from './views/render-retiring.js';
+} from '../core/management/cluster/index.ts';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/base/limits.ts';
+import type { Placement } from '../core/io/config/placement.ts';
+import { ClusterCommand } from './base/cluster-command.ts';
+import { byDefault, durationFlag } from './base/flags.ts';
+import { renderMembers } from './views/render-members.ts';
+import { warnIfRetiringEnds } from './views/render-retiring.ts';
 
 export function learnTimeoutFlag() {
   const description = 'how long a change of members may take, with any copying of data';

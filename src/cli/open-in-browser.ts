@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { browserOpeners } from '../core/io/platform/system.js';
-import type { Output } from './terminal/output.js';
+import { browserOpeners } from '../core/io/platform/system.ts';
+import type { Output } from './terminal/output.ts';
 
 /**
  * A program that opens a URL, such as xdg-open, exits at once, or becomes the browser and keeps

@@ -9,19 +9,19 @@
  * parser.
  */
 
-import { openHandle } from '../core/runtime/client/index.js';
-import { addressBookOf } from '../core/management/cluster/directory/cluster-addresses.js';
-import { chooseCluster, locateCluster } from '../core/management/cluster/directory/find-cluster.js';
-import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/base/errors.js';
-import { AnsweredError } from './terminal/answered-error.js';
-import { givenDirectory } from './base/arguments.js';
-import { commandBegins, endProcess, watchStreams } from './terminal/end-process.js';
-import { argument } from './syntax/fields.js';
-import { writeAnswer } from './operations/operation-outcome.js';
-import { Output } from './terminal/output.js';
-import { GET } from './verbs/get.js';
-import { readWords, type Answer, type KeyOperation, type Verb } from './syntax/verb.js';
-import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.js';
+import { openHandle } from '../core/runtime/client/index.ts';
+import { addressBookOf } from '../core/management/cluster/directory/cluster-addresses.ts';
+import { chooseCluster, locateCluster } from '../core/management/cluster/directory/find-cluster.ts';
+import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/base/errors.ts';
+import { AnsweredError } from './terminal/answered-error.ts';
+import { givenDirectory } from './base/arguments.ts';
+import { commandBegins, endProcess, watchStreams } from './terminal/end-process.ts';
+import { argument } from './syntax/fields.ts';
+import { writeAnswer } from './operations/operation-outcome.ts';
+import { Output } from './terminal/output.ts';
+import { GET } from './verbs/get.ts';
+import { readWords, type Answer, type KeyOperation, type Verb } from './syntax/verb.ts';
+import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.ts';
 
 /**
  * The table in verbs/index.ts would bring every other verb (an operation such as `scan`) into the

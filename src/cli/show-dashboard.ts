@@ -3,13 +3,13 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 
-import { omnikv } from '../core/base/advice/index.js';
-import { findMembers } from '../core/management/admin/index.js';
-import type { ReachedCluster } from '../core/management/cluster/index.js';
-import type { Interruption } from './terminal/interruption.js';
-import type { JsonObject, Output } from './terminal/output.js';
-import { openPastEvents } from './views/read-past-events.js';
-import { openInBrowser } from './open-in-browser.js';
+import { omnikv } from '../core/base/advice/index.ts';
+import { findMembers } from '../core/management/admin/index.ts';
+import type { ReachedCluster } from '../core/management/cluster/index.ts';
+import type { Interruption } from './terminal/interruption.ts';
+import type { JsonObject, Output } from './terminal/output.ts';
+import { openPastEvents } from './views/read-past-events.ts';
+import { openInBrowser } from './open-in-browser.ts';
 
 export interface ShowOptions {
   readonly cluster: ReachedCluster;
@@ -31,7 +31,7 @@ export interface ShowOptions {
 export async function showDashboard(options: ShowOptions): Promise<JsonObject> {
   const { cluster, root, output, isDemo } = options;
   const { signal } = options.interruption;
-  const { Dashboard } = await import('../core/services/dashboard/index.js');
+  const { Dashboard } = await import('../core/services/dashboard/index.ts');
   await findMembers(cluster);
   const dashboard = await Dashboard.open({
     cluster,

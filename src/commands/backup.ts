@@ -1,43 +1,43 @@
 import { string } from '@oclif/core/args';
 import { boolean, custom, string as stringFlag } from '@oclif/core/flags';
-import { advice, omnikv } from '../core/base/advice/index.js';
-import { backupSettingsOf, reachOwnBucket, writingKey } from '../cli/backup/directory-access.js';
+import { advice, omnikv } from '../core/base/advice/index.ts';
+import { backupSettingsOf, reachOwnBucket, writingKey } from '../cli/backup/directory-access.ts';
 import {
   checkDirectoryFlag,
   ClusterCommand,
   type DirectoryFlags,
   namedDirectory,
-} from '../cli/base/cluster-command.js';
-import { counted } from '../cli/terminal/counted.js';
-import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.js';
-import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
-import { guardArchive, guardNewFile, hidePath } from '../cli/base/publish-guard.js';
-import { keyFileFlag, keyOf, noEncryptFlag, type KeyFileFlags } from '../cli/base/key-file-flag.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { parseRetention, parseSize } from '../cli/base/units.js';
-import { readToken } from '../cli/operations/read-token.js';
-import { renderArchiveEvent } from '../cli/views/render-archive.js';
-import { isOwnArchive, turnBackupOff } from '../cli/backup/backup-settings.js';
-import { DEFAULT_KEEP, retentionOf } from '../core/io/config/backup-config.js';
-import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.js';
-import { detectSupervision } from '../core/io/platform/supervisor.js';
-import { keyOfToken, parseMemberList } from '../core/io/founding/index.js';
+} from '../cli/base/cluster-command.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.ts';
+import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.ts';
+import { guardArchive, guardNewFile, hidePath } from '../cli/base/publish-guard.ts';
+import { keyFileFlag, keyOf, noEncryptFlag, type KeyFileFlags } from '../cli/base/key-file-flag.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { parseRetention, parseSize } from '../cli/base/units.ts';
+import { readToken } from '../cli/operations/read-token.ts';
+import { renderArchiveEvent } from '../cli/views/render-archive.ts';
+import { isOwnArchive, turnBackupOff } from '../cli/backup/backup-settings.ts';
+import { DEFAULT_KEEP, retentionOf } from '../core/io/config/backup-config.ts';
+import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.ts';
+import { detectSupervision } from '../core/io/platform/supervisor.ts';
+import { keyOfToken, parseMemberList } from '../core/io/founding/index.ts';
 import {
   isRemote,
   storeMountPoint,
   withCredential,
   withResolvedLinks,
-} from '../core/management/cluster/index.js';
+} from '../core/management/cluster/index.ts';
 import {
   archiverNameOf,
   followArchive,
   forgetAllArchives,
   forgetArchive,
   outageIfLockedOut,
-} from '../core/tools/archive/index.js';
-import { reportBackup, takeBackup } from '../core/tools/backup/index.js';
-import { isStandardOutput } from '../core/tools/files/index.js';
-import { isBucketUrl, resolveLocation } from '../core/tools/object-store/index.js';
+} from '../core/tools/archive/index.ts';
+import { reportBackup, takeBackup } from '../core/tools/backup/index.ts';
+import { isStandardOutput } from '../core/tools/files/index.ts';
+import { isBucketUrl, resolveLocation } from '../core/tools/object-store/index.ts';
 
 const CREDENTIAL_NOTES: Readonly<Record<string, string>> = {
   'credentials-renewed': 'the credentials were renewed for a rotation of the authority',

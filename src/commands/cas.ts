@@ -1,5 +1,5 @@
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { CAS } from '../cli/verbs/writes.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { CAS } from '../cli/verbs/writes.ts';
 
 export default class Cas extends VerbCommand {
   static override summary = 'Replace a value if it is as expected; print the new value.';

@@ -6,17 +6,17 @@
  */
 
 import { boolean, string } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { byDefault, durationFlag } from '../cli/base/flags.js';
-import { mixOf } from '../cli/proof/chaos-mix.js';
+import { ClusterCommand } from '../cli/base/cluster-command.ts';
+import { byDefault, durationFlag } from '../cli/base/flags.ts';
+import { mixOf } from '../cli/proof/chaos-mix.ts';
 import {
   actionToJson,
   chaosToJson,
   describeAction,
   describeChaos,
-} from '../cli/views/render-chaos.js';
-import { drawSeed, formatSeed, randomOf, seedFlag } from '../cli/proof/seeds.js';
-import { DEFAULT_CHAOS_MIX, runChaos } from '../core/management/cluster/index.js';
+} from '../cli/views/render-chaos.ts';
+import { drawSeed, formatSeed, randomOf, seedFlag } from '../cli/proof/seeds.ts';
+import { DEFAULT_CHAOS_MIX, runChaos } from '../core/management/cluster/index.ts';
 
 export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';

@@ -6,8 +6,8 @@
 
 import { readFileSync } from 'node:fs';
 import { string } from '@oclif/core/args';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { packagePath } from '../core/base/package-path.js';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { packagePath } from '../core/base/package-path.ts';
 
 const INSTALL = {
   bash: "echo 'source <(omnikv completion bash)' >> ~/.bashrc",

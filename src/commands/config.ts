@@ -1,7 +1,7 @@
-import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
-import { readNodeConfig } from '../cli/base/node-config-file.js';
-import type { JsonObject } from '../cli/terminal/output.js';
-import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.js';
+import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { readNodeConfig } from '../cli/base/node-config-file.ts';
+import type { JsonObject } from '../cli/terminal/output.ts';
+import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.ts';
 import {
   checkNodeFiles,
   isBackupConfigured,
@@ -9,10 +9,10 @@ import {
   requireValidGateway,
   type Cluster,
   type ConfigReport,
-} from '../core/management/cluster/index.js';
-import type { Setting, SettingValue } from '../core/io/config/node-settings.js';
-import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.js';
-import { adviceOf, OmnikvError } from '../core/base/errors.js';
+} from '../core/management/cluster/index.ts';
+import type { Setting, SettingValue } from '../core/io/config/node-settings.ts';
+import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.ts';
+import { adviceOf, OmnikvError } from '../core/base/errors.ts';
 
 type FileReport = Omit<ConfigReport, 'pid'>;
 
@@ -82,7 +82,7 @@ export default class Config extends ClusterCommand {
   }
 
   async #showBackup(cluster: Cluster): Promise<FileReport> {
-    const { requireValidBackup } = await import('../cli/backup/backup-settings.js');
+    const { requireValidBackup } = await import('../cli/backup/backup-settings.ts');
     return await this.#showSettings(cluster.layout.backupConfigFile, () =>
       requireValidBackup(cluster),
     );
@@ -129,7 +129,7 @@ async function readNodeFile(
   cluster: Cluster,
   { pid, path, error }: ConfigReport,
 ): Promise<NodeFile | undefined> {
-  const { listNodeSettings } = await import('../core/io/config/node-settings.js');
+  const { listNodeSettings } = await import('../core/io/config/node-settings.ts');
   try {
     const { omniPaxos, ...server } = await readNodeConfig(cluster, pid);
     return {

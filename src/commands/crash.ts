@@ -1,9 +1,9 @@
 /** omnikv crash: kills nodes with SIGKILL. No acknowledged write is lost (S2). */
 
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
-import { timeoutFlag } from '../cli/base/flags.js';
-import { renderStop } from '../cli/views/render-report.js';
-import { crashNodes } from '../core/management/cluster/index.js';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../cli/base/flags.ts';
+import { renderStop } from '../cli/views/render-report.ts';
+import { crashNodes } from '../core/management/cluster/index.ts';
 
 export default class Crash extends ClusterCommand {
   static override summary = 'Kill nodes at once (SIGKILL); recover brings them back.';

@@ -1,5 +1,5 @@
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { DECR } from '../cli/verbs/writes.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { DECR } from '../cli/verbs/writes.ts';
 
 export default class Decr extends VerbCommand {
   static override summary = 'Subtract from a number and print the result.';

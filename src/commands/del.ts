@@ -1,13 +1,13 @@
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { nullFlag } from '../cli/base/flags.js';
-import { argument, toFlag } from '../cli/syntax/fields.js';
-import { CONDITION_FLAGS } from '../cli/verbs/write-verb.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import type { Client } from '../core/runtime/client/index.js';
-import { MAX_KEYS_PER_DELETE } from '../core/base/limits.js';
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { conditionNeedsOneKey, DEL } from '../cli/verbs/writes.js';
+import { nullFlag } from '../cli/base/flags.ts';
+import { argument, toFlag } from '../cli/syntax/fields.ts';
+import { CONDITION_FLAGS } from '../cli/verbs/write-verb.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import type { Client } from '../core/runtime/client/index.ts';
+import { MAX_KEYS_PER_DELETE } from '../core/base/limits.ts';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { conditionNeedsOneKey, DEL } from '../cli/verbs/writes.ts';
 
 type DelFlags = InferredFlags<typeof Del.flags>;
 
@@ -51,7 +51,7 @@ export default class Del extends VerbCommand {
     const count = await this.withClient(flags, async (client) => {
       const deletedCount = await deleteMany(client, keys, flags);
       if (flags.prefix !== undefined) {
-        const { warnOfSkippedKeys } = await import('../cli/operations/skipped-keys.js');
+        const { warnOfSkippedKeys } = await import('../cli/operations/skipped-keys.ts');
         await warnOfSkippedKeys(this.output, client, 'del', { prefix: flags.prefix });
       }
       return deletedCount;
@@ -69,7 +69,7 @@ export default class Del extends VerbCommand {
 
 async function deleteMany(client: Client, typed: readonly string[], flags: DelFlags) {
   const { deleteKeys, keysWithPrefix, readKeys, unambiguous } =
-    await import('../cli/operations/delete-keys.js');
+    await import('../cli/operations/delete-keys.ts');
   const options = { deadlineMs: flags.timeout };
   if (flags.stdin) {
     const keys = readKeys(process.stdin, flags.null ? 'zero' : 'newline');

@@ -3,25 +3,25 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, integer, string } from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { warnOfCluster } from '../cli/base/publish-guard.js';
-import { byDefault, durationFlag } from '../cli/base/flags.js';
-import { clusterModeFlag } from '../cli/base/gateway-flags.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { FatalInterrupt } from '../cli/job/fatal-interrupt.js';
-import type { ProcessEnd } from '../cli/job/supervised-job.js';
-import type { BackgroundChaos } from '../cli/proof/background-chaos.js';
-import { mixOf } from '../cli/proof/chaos-mix.js';
-import { drawSeed, seedFlag } from '../cli/proof/seeds.js';
-import { counted } from '../cli/terminal/counted.js';
-import { Output } from '../cli/terminal/output.js';
-import { advice, omnikv } from '../core/base/advice/index.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { warnOfCluster } from '../cli/base/publish-guard.ts';
+import { byDefault, durationFlag } from '../cli/base/flags.ts';
+import { clusterModeFlag } from '../cli/base/gateway-flags.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { FatalInterrupt } from '../cli/job/fatal-interrupt.ts';
+import type { ProcessEnd } from '../cli/job/supervised-job.ts';
+import type { BackgroundChaos } from '../cli/proof/background-chaos.ts';
+import { mixOf } from '../cli/proof/chaos-mix.ts';
+import { drawSeed, seedFlag } from '../cli/proof/seeds.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { Output } from '../cli/terminal/output.ts';
+import { advice, omnikv } from '../core/base/advice/index.ts';
+import { OmnikvError } from '../core/base/errors.ts';
 import {
   DEFAULT_START_TIMEOUT_MS,
   MAX_INIT_NODES,
   SHUTDOWN_GRACE_MS,
-} from '../core/base/limits.js';
+} from '../core/base/limits.ts';
 import {
   CHAOS_NODES,
   forgetOtherClusters,
@@ -29,10 +29,10 @@ import {
   variablesOf,
   withDevServer,
   type DevServer,
-} from '../core/entry-points/development/index.js';
-import { DEFAULT_REDIS_PORT } from '../core/io/config/redis-config.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { homeOf, redisFilesNote } from '../core/management/cluster/index.js';
+} from '../core/entry-points/development/index.ts';
+import { DEFAULT_REDIS_PORT } from '../core/io/config/redis-config.ts';
+import { workingDirectory } from '../core/io/platform/surroundings.ts';
+import { homeOf, redisFilesNote } from '../core/management/cluster/index.ts';
 
 type Faults = Omit<BackgroundChaos, 'signal'>;
 
@@ -214,7 +214,7 @@ export default class Dev extends BaseCommand {
     const ending = new AbortController();
     const injecting =
       faults &&
-      import('../cli/proof/background-chaos.js').then(({ injectFaults }) =>
+      import('../cli/proof/background-chaos.ts').then(({ injectFaults }) =>
         injectFaults(server.cluster, this.#notes, { ...faults, signal: ending.signal }),
       );
     try {
@@ -239,7 +239,7 @@ export default class Dev extends BaseCommand {
       this.#notes.warn(
         `${name} names another Redis, which the command may use instead of REDIS_URL`,
       );
-    const { prepareJob } = await import('../cli/job/supervised-job.js');
+    const { prepareJob } = await import('../cli/job/supervised-job.ts');
     const job = await prepareJob({
       graceMs: SHUTDOWN_GRACE_MS,
       killAfterMs: SHUTDOWN_GRACE_MS,

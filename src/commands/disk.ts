@@ -1,17 +1,17 @@
 /** omnikv disk: injects, lists and heals the faults of the nodes' disks. */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
-import { durationFlag } from '../cli/base/flags.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { faultDurationFlag } from '../cli/link-flags.js';
+import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.ts';
+import { durationFlag } from '../cli/base/flags.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { faultDurationFlag } from '../cli/link-flags.ts';
 import {
   renderBrokenDisks,
   renderDiskFaultList,
   renderHealedDisks,
-} from '../cli/views/render-disks.js';
-import { breakDisks, diskFaultsOf, healDisks } from '../core/management/admin/index.js';
-import type { DiskFault } from '../core/logic/wire/disk-fault.js';
+} from '../cli/views/render-disks.ts';
+import { breakDisks, diskFaultsOf, healDisks } from '../core/management/admin/index.ts';
+import type { DiskFault } from '../core/logic/wire/disk-fault.ts';
 
 const ACTIONS = ['delay', 'stall', 'heal'] as const;
 

@@ -1,22 +1,22 @@
 import { boolean, string } from '@oclif/core/flags';
-import { locateDamage } from '../core/base/advice/index.js';
-import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
-import { counted } from '../cli/terminal/counted.js';
-import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
-import { indexFlag } from '../cli/base/flags.js';
-import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.js';
-import { clusterFlag, historyFlag } from '../cli/base/moment-flags.js';
-import { LogCommand } from '../cli/log-command.js';
-import type { LogTarget } from '../cli/log-command.js';
-import type { LogContents } from '../cli/views/log-contents.js';
-import { renderTable } from '../cli/terminal/output.js';
-import type { JsonObject } from '../cli/terminal/output.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { renderChanges, renderRanges } from '../cli/views/render-archive.js';
-import { isArchive, openCatalog } from '../core/tools/archive/index.js';
-import { isArchiveLocation } from '../core/tools/object-store/index.js';
-import { collectStatus } from '../core/management/admin/index.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { locateDamage } from '../core/base/advice/index.ts';
+import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { indexFlag } from '../cli/base/flags.ts';
+import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.ts';
+import { clusterFlag, historyFlag } from '../cli/base/moment-flags.ts';
+import { LogCommand } from '../cli/log-command.ts';
+import type { LogTarget } from '../cli/log-command.ts';
+import type { LogContents } from '../cli/views/log-contents.ts';
+import { renderTable } from '../cli/terminal/output.ts';
+import type { JsonObject } from '../cli/terminal/output.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { renderChanges, renderRanges } from '../cli/views/render-archive.ts';
+import { isArchive, openCatalog } from '../core/tools/archive/index.ts';
+import { isArchiveLocation } from '../core/tools/object-store/index.ts';
+import { collectStatus } from '../core/management/admin/index.ts';
+import { OmnikvError } from '../core/base/errors.ts';
 
 const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
 
@@ -87,8 +87,8 @@ export default class Entries extends LogCommand {
     }
     const cluster = this.findCluster(flags);
     const [{ inspectLog }, { decidedIdxOf, gatherLog }] = await Promise.all([
-      import('../core/io/storage/index.js'),
-      import('../cli/views/log-contents.js'),
+      import('../core/io/storage/index.ts'),
+      import('../cli/views/log-contents.ts'),
     ]);
     const nodes: JsonObject[] = [];
     const targets = await this.targets(cluster, args.nodes ?? []);
@@ -128,7 +128,7 @@ export default class Entries extends LogCommand {
   }
 
   async #show(target: LogTarget, contents: LogContents, decidedIdx: number): Promise<JsonObject> {
-    const { entryToJson, entryToLine } = await import('../cli/views/log-entry.js');
+    const { entryToJson, entryToLine } = await import('../cli/views/log-entry.ts');
     const { entries, segmentCount, recordCount, state, tornBytes } = contents;
     const { acceptedIdx = 0, snapshotIdx = 0, compactedIdx = 0 } = state ?? {};
     this.output.line(

@@ -1,5 +1,5 @@
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { EXPIRE } from '../cli/verbs/expire.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { EXPIRE } from '../cli/verbs/expire.ts';
 
 export default class Expire extends VerbCommand {
   static override summary = 'Set or remove the TTL of a key.';

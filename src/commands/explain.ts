@@ -8,22 +8,22 @@ import {
   SHELL,
   type Line,
   type Supervision,
-} from '../core/base/advice/index.js';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { helpOf } from '../cli/base/to-omnikv-error.js';
-import { nearest } from '../core/base/text.js';
-import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.js';
-import type { GlossaryEntry } from '../cli/glossary.js';
-import { quoteForMessage, renderTable } from '../cli/terminal/output.js';
-import { SCREEN_WIDTH, wrapAdvice, wrapText } from '../cli/terminal/wrap-text.js';
+} from '../core/base/advice/index.ts';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { helpOf } from '../cli/base/to-omnikv-error.ts';
+import { nearest } from '../core/base/text.ts';
+import { findEntry, readGlossary, toLookupKey } from '../cli/glossary.ts';
+import type { GlossaryEntry } from '../cli/glossary.ts';
+import { quoteForMessage, renderTable } from '../cli/terminal/output.ts';
+import { SCREEN_WIDTH, wrapAdvice, wrapText } from '../cli/terminal/wrap-text.ts';
 import {
   adviceFor,
   ERROR_IDS,
   OmnikvError,
   describeError,
   isErrorId,
-} from '../core/base/errors.js';
-import type { ErrorId } from '../core/base/errors.js';
+} from '../core/base/errors.ts';
+import type { ErrorId } from '../core/base/errors.ts';
 
 const PREFIX = 'OMNIKV_';
 const MORE = [

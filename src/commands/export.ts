@@ -8,28 +8,28 @@ import {
   reachOwnBucket,
   readingKey,
   writingKey,
-} from '../cli/backup/directory-access.js';
-import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
-import { snapshotTimeoutFlag } from '../cli/base/flags.js';
-import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.js';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { counted } from '../cli/terminal/counted.js';
-import { noteAgeing, noteSkew } from '../cli/views/render-ageing.js';
-import { noteMoment } from '../cli/views/render-archive.js';
-import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.js';
+} from '../cli/backup/directory-access.ts';
+import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { snapshotTimeoutFlag } from '../cli/base/flags.ts';
+import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.ts';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { noteAgeing, noteSkew } from '../cli/views/render-ageing.ts';
+import { noteMoment } from '../cli/views/render-archive.ts';
+import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.ts';
 import {
   nodeSource,
   openBackup,
   openCurrentState,
   sortRecords,
-} from '../core/tools/backup/index.js';
-import { advice, again } from '../core/base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../core/base/errors.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { isStandardOutput, makePrivateIfNew } from '../core/tools/files/index.js';
+} from '../core/tools/backup/index.ts';
+import { advice, again } from '../core/base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../core/base/errors.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.ts';
+import { workingDirectory } from '../core/io/platform/surroundings.ts';
+import { isStandardOutput, makePrivateIfNew } from '../core/tools/files/index.ts';
 import {
   checkOverwrite,
   isBucketUrl,
@@ -37,17 +37,17 @@ import {
   writeFileAt,
   type EncryptionKey,
   type ReadingKey,
-} from '../core/tools/object-store/index.js';
-import { EXPORT_FORMATS, isExport, writeExport, writeRdb } from '../core/tools/formats/index.js';
-import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.js';
-import { printable } from '../core/base/text.js';
+} from '../core/tools/object-store/index.ts';
+import { EXPORT_FORMATS, isExport, writeExport, writeRdb } from '../core/tools/formats/index.ts';
+import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.ts';
+import { printable } from '../core/base/text.ts';
 import {
   describeLibraries,
   nameOfLibrary,
   SHARED,
   type OwnedLibrary,
-} from '../core/tools/import/index.js';
-import { describeKey, readLeaderClock, type KeyPiece } from '../core/tools/redis-transfer/index.js';
+} from '../core/tools/import/index.ts';
+import { describeKey, readLeaderClock, type KeyPiece } from '../core/tools/redis-transfer/index.ts';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 const FIELD_TTLS_WARNING =

@@ -1,16 +1,16 @@
-import { databaseFlag } from '../cli/base/flags.js';
-import { writeAnswer } from '../cli/operations/operation-outcome.js';
-import type { StoreFlags } from '../cli/operations/store-command.js';
-import type { VersionedValue } from '../core/runtime/client/index.js';
-import { collectStatus } from '../core/management/admin/index.js';
+import { databaseFlag } from '../cli/base/flags.ts';
+import { writeAnswer } from '../cli/operations/operation-outcome.ts';
+import type { StoreFlags } from '../cli/operations/store-command.ts';
+import type { VersionedValue } from '../core/runtime/client/index.ts';
+import { collectStatus } from '../core/management/admin/index.ts';
 import {
   VerbCommand,
   argsOf,
   flagsOf,
   onlyNodeFlag,
   readCommand,
-} from '../cli/operations/verb-command.js';
-import { GET, metaAnswer } from '../cli/verbs/get.js';
+} from '../cli/operations/verb-command.ts';
+import { GET, metaAnswer } from '../cli/verbs/get.ts';
 
 export default class Get extends VerbCommand {
   static override readonly effect = 'reads';
@@ -38,7 +38,7 @@ export default class Get extends VerbCommand {
     if (db !== undefined) {
       // A collection is read page by page.
       this.isLong = true;
-      const { printKey, withExchange } = await import('../cli/operations/database-reads.js');
+      const { printKey, withExchange } = await import('../cli/operations/database-reads.ts');
       // The verb would reject a long or empty name, which a Redis key may have.
       const fallback = flags.default as string | undefined;
       const request = { db, key: args.key ?? '', fallback, showsMeta: flags.meta === true };

@@ -10,9 +10,9 @@ import { dirname } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { advice, again } from '../core/base/advice/index.js';
-import { reachOwnBucket, readingKey, writingKey } from '../cli/backup/directory-access.js';
-import { applyBucketFlags } from '../cli/base/bucket-flags.js';
+import { advice, again } from '../core/base/advice/index.ts';
+import { reachOwnBucket, readingKey, writingKey } from '../cli/backup/directory-access.ts';
+import { applyBucketFlags } from '../cli/base/bucket-flags.ts';
 import {
   contentFlags,
   dryRunFlag,
@@ -22,30 +22,30 @@ import {
   saveFlags,
   selectionFlags,
   skipFlag,
-} from '../cli/base/import-flags.js';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.js';
-import { runComparison } from '../cli/operations/compare-command.js';
-import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.js';
-import { openSource, type SourceContext } from '../cli/operations/import-sources.js';
+} from '../cli/base/import-flags.ts';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.ts';
+import { runComparison } from '../cli/operations/compare-command.ts';
+import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.ts';
+import { openSource, type SourceContext } from '../cli/operations/import-sources.ts';
 import {
   checkSelection,
   excuseDryRun,
   rehearseReplacement,
   runReplacement,
   selectFrom,
-} from '../cli/operations/replace-command.js';
-import { saveOverwritten, type Saved, type SaveContext } from '../cli/operations/save-replaced.js';
-import { counted } from '../cli/terminal/counted.js';
-import type { JsonObject } from '../cli/terminal/output.js';
-import { runMeasuredStep } from '../cli/terminal/progress.js';
-import { noteSkew } from '../cli/views/render-ageing.js';
-import { listKeys, mixingError, resumeAdvice } from '../cli/views/render-import.js';
-import type { Client } from '../core/runtime/client/index.js';
-import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.js';
-import { Input } from '../core/tools/files/index.js';
-import { cutExportError, describeShortfall } from '../core/tools/formats/index.js';
+} from '../cli/operations/replace-command.ts';
+import { saveOverwritten, type Saved, type SaveContext } from '../cli/operations/save-replaced.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import type { JsonObject } from '../cli/terminal/output.ts';
+import { runMeasuredStep } from '../cli/terminal/progress.ts';
+import { noteSkew } from '../cli/views/render-ageing.ts';
+import { listKeys, mixingError, resumeAdvice } from '../cli/views/render-import.ts';
+import type { Client } from '../core/runtime/client/index.ts';
+import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.ts';
+import { Input } from '../core/tools/files/index.ts';
+import { cutExportError, describeShortfall } from '../core/tools/formats/index.ts';
 import {
   describeLibraries,
   importKeys,
@@ -60,12 +60,12 @@ import {
   type ImportOutcome,
   type KeyTally,
   type OverwrittenKeys,
-} from '../core/tools/import/index.js';
+} from '../core/tools/import/index.ts';
 import {
   readLeaderClock,
   type KeyPlace,
   type WallClock,
-} from '../core/tools/redis-transfer/index.js';
+} from '../core/tools/redis-transfer/index.ts';
 
 type ImportFlags = InferredFlags<typeof Import.flags> & BatchFlags;
 

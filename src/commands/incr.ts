@@ -1,5 +1,5 @@
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { INCR } from '../cli/verbs/writes.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { INCR } from '../cli/verbs/writes.ts';
 
 export default class Incr extends VerbCommand {
   static override summary = 'Add to a number, print the sum; a missing key counts from 0.';

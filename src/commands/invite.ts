@@ -1,24 +1,24 @@
 import { string as argument } from '@oclif/core/args';
 import { string } from '@oclif/core/flags';
-import { byDefault, durationFlag, timeoutFlag } from '../cli/base/flags.js';
-import { prefixFlag, prefixLimitOf } from '../cli/base/prefix-flag.js';
-import type { Output } from '../cli/terminal/output.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
-import type { DirectoryFlags } from '../cli/base/cluster-command.js';
-import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.js';
-import { renderInvitation } from '../cli/views/render-access.js';
-import { warnIfRetiringEnds } from '../cli/views/render-retiring.js';
+import { byDefault, durationFlag, timeoutFlag } from '../cli/base/flags.ts';
+import { prefixFlag, prefixLimitOf } from '../cli/base/prefix-flag.ts';
+import type { Output } from '../cli/terminal/output.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { StoreCommand } from '../cli/operations/store-command.ts';
+import type { DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.ts';
+import { renderInvitation } from '../cli/views/render-access.ts';
+import { warnIfRetiringEnds } from '../cli/views/render-retiring.ts';
 import {
   readRetiring,
   createInvitation,
   describeReplacedHost,
   hostsOf,
-} from '../core/management/admin/index.js';
-import { CLIENT_ROLES } from '../core/base/identity.js';
-import type { Offer } from '../core/logic/kv/model/access.js';
-import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.js';
-import { makePrivateIfNew } from '../core/tools/files/index.js';
+} from '../core/management/admin/index.ts';
+import { CLIENT_ROLES } from '../core/base/identity.ts';
+import type { Offer } from '../core/logic/kv/model/access.ts';
+import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.ts';
+import { makePrivateIfNew } from '../core/tools/files/index.ts';
 
 export default class Invite extends StoreCommand {
   static override summary = 'Invite a node or a client on another host.';

@@ -1,10 +1,10 @@
 import { string } from '@oclif/core/args';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { guardNewFile } from '../cli/base/publish-guard.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { printable } from '../core/base/text.js';
-import { isStandardOutput } from '../core/tools/files/index.js';
-import { createKeyFile, isBucketUrl } from '../core/tools/object-store/index.js';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { guardNewFile } from '../cli/base/publish-guard.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { printable } from '../core/base/text.ts';
+import { isStandardOutput } from '../core/tools/files/index.ts';
+import { createKeyFile, isBucketUrl } from '../core/tools/object-store/index.ts';
 
 export default class Keygen extends BaseCommand {
   static override summary = 'Create a key that encrypts backups and archives.';

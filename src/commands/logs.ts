@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.js';
-import { indexFlag } from '../cli/base/flags.js';
-import { ProcessLog } from '../cli/views/process-log.js';
+import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.ts';
+import { indexFlag } from '../cli/base/flags.ts';
+import { ProcessLog } from '../cli/views/process-log.ts';
 import {
   logLineToJson,
   logLineToText,
   sortByTime,
   type LogLine,
-} from '../cli/views/render-log-line.js';
-import { loggerFileOf } from '../cli/base/node-config-file.js';
-import { EXIT } from '../core/base/errors.js';
+} from '../cli/views/render-log-line.ts';
+import { loggerFileOf } from '../cli/base/node-config-file.ts';
+import { EXIT } from '../core/base/errors.ts';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;

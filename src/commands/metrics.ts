@@ -1,9 +1,9 @@
 import { string } from '@oclif/core/args';
-import { omnikv } from '../core/base/advice/index.js';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { timeoutFlag } from '../cli/base/flags.js';
-import { OmnikvError } from '../core/base/errors.js';
-import { printable } from '../core/base/text.js';
+import { omnikv } from '../core/base/advice/index.ts';
+import { ClusterCommand } from '../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../cli/base/flags.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import { printable } from '../core/base/text.ts';
 
 export default class Metrics extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -1,5 +1,5 @@
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { MGET } from '../cli/verbs/mget.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { MGET } from '../cli/verbs/mget.ts';
 
 export default class Mget extends VerbCommand {
   static override readonly effect = 'reads';

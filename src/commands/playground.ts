@@ -3,12 +3,12 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { openInBrowser } from '../cli/open-in-browser.js';
-import { omnikv } from '../core/base/advice/index.js';
-import { systemError } from '../core/base/system-error.js';
-import { printable } from '../core/base/text.js';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { openInBrowser } from '../cli/open-in-browser.ts';
+import { omnikv } from '../core/base/advice/index.ts';
+import { systemError } from '../core/base/system-error.ts';
+import { printable } from '../core/base/text.ts';
 
 export default class Playground extends BaseCommand {
   static override summary = 'Watch OmniPaxos in a browser, one message at a time.';

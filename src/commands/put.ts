@@ -1,11 +1,11 @@
 import { string } from '@oclif/core/flags';
-import { helpOf, usageError } from '../cli/base/to-omnikv-error.js';
-import { checked, decodeText } from '../cli/base/value-argument.js';
-import { advice, again } from '../core/base/advice/index.js';
-import { OmnikvError } from '../core/base/errors.js';
-import type { Value } from '../core/runtime/client/index.js';
-import { VerbCommand, argsOf, flagsOf, onlyNodeFlag } from '../cli/operations/verb-command.js';
-import { PUT } from '../cli/verbs/writes.js';
+import { helpOf, usageError } from '../cli/base/to-omnikv-error.ts';
+import { checked, decodeText } from '../cli/base/value-argument.ts';
+import { advice, again } from '../core/base/advice/index.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import type { Value } from '../core/runtime/client/index.ts';
+import { VerbCommand, argsOf, flagsOf, onlyNodeFlag } from '../cli/operations/verb-command.ts';
+import { PUT } from '../cli/verbs/writes.ts';
 
 export default class Put extends VerbCommand {
   static override summary = 'Store a value: a number, a text, or the bytes of a file.';
@@ -57,7 +57,7 @@ function missingValue(key: string): OmnikvError {
 }
 
 async function readValue(path: string, isText: boolean): Promise<Value> {
-  const { readInput } = await import('../cli/operations/read-input.js');
+  const { readInput } = await import('../cli/operations/read-input.ts');
   const bytes = await readInput(path);
   return isText ? decodeText(bytes) : checked({ kind: 'bytes', value: bytes });
 }

@@ -1,5 +1,5 @@
-import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.js';
-import { QUOTA } from '../cli/verbs/quota.js';
+import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
+import { QUOTA } from '../cli/verbs/quota.ts';
 
 export default class Quota extends VerbCommand {
   static override summary = 'Show the data size, limit it, or let a database evict.';

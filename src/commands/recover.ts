@@ -1,8 +1,8 @@
-import { ensureArchiver } from '../cli/backup/archiver.js';
-import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
-import { startTimeoutFlag } from '../cli/base/flags.js';
-import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.js';
-import { awaitOrphans, recoverNodes } from '../core/management/cluster/index.js';
+import { ensureArchiver } from '../cli/backup/archiver.ts';
+import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
+import { startTimeoutFlag } from '../cli/base/flags.ts';
+import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.ts';
+import { awaitOrphans, recoverNodes } from '../core/management/cluster/index.ts';
 
 export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';

@@ -1,18 +1,18 @@
 import { resolve } from 'node:path';
 
 import { boolean, string } from '@oclif/core/flags';
-import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.js';
-import { portFlag } from '../cli/base/flags.js';
-import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.js';
-import { describeAddress } from '../cli/redis-gateway.js';
-import { forgetGateways } from '../core/management/admin/index.js';
+import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { portFlag } from '../cli/base/flags.ts';
+import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.ts';
+import { describeAddress } from '../cli/redis-gateway.ts';
+import { forgetGateways } from '../core/management/admin/index.ts';
 import {
   gatewayDirectoryOf,
   isGatewayConfigured,
   type GatewayAddress,
-} from '../core/management/cluster/index.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
-import { runGateway } from '../core/services/redis-gateway/index.js';
+} from '../core/management/cluster/index.ts';
+import { workingDirectory } from '../core/io/platform/surroundings.ts';
+import { runGateway } from '../core/services/redis-gateway/index.ts';
 
 export default class Redis extends ClusterCommand {
   static override summary = 'Serve Redis clients in the foreground.';

@@ -1,18 +1,18 @@
 /** omnikv replaced: lets any admin finish what an interrupted `undo` or `import --replace` has left. */
 
 import { boolean } from '@oclif/core/flags';
-import { omnikv } from '../core/base/advice/index.js';
-import { writingKey } from '../cli/backup/directory-access.js';
-import { applyBucketFlags } from '../cli/base/bucket-flags.js';
-import { longTimeoutFlag } from '../cli/base/flags.js';
-import { saveFlags } from '../cli/base/import-flags.js';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { noteTakingBack, saveOptionsOf } from '../cli/operations/save-replaced.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
-import { describeScope } from '../cli/views/render-replacement.js';
-import { OmnikvError } from '../core/base/errors.js';
-import { ReplacementClient, saveAndDrop, type Replacement } from '../core/tools/import/index.js';
+import { omnikv } from '../core/base/advice/index.ts';
+import { writingKey } from '../cli/backup/directory-access.ts';
+import { applyBucketFlags } from '../cli/base/bucket-flags.ts';
+import { longTimeoutFlag } from '../cli/base/flags.ts';
+import { saveFlags } from '../cli/base/import-flags.ts';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { noteTakingBack, saveOptionsOf } from '../cli/operations/save-replaced.ts';
+import { StoreCommand } from '../cli/operations/store-command.ts';
+import { describeScope } from '../cli/views/render-replacement.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import { ReplacementClient, saveAndDrop, type Replacement } from '../core/tools/import/index.ts';
 
 export default class Replaced extends StoreCommand {
   static override summary = 'Save or discard the keys that an undo or an import replaced.';

@@ -3,37 +3,37 @@ import { resolve } from 'node:path';
 
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.js';
-import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.js';
-import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.js';
-import { shapeIn } from '../cli/backup/old-shape.js';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { warnOfCluster } from '../cli/base/publish-guard.js';
-import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.js';
-import { counted } from '../cli/terminal/counted.js';
-import { indexFlag } from '../cli/base/flags.js';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.js';
-import { networkFlags, networkOf } from '../cli/base/network-flags.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { openRestoreSource, sourceEndToJson } from '../cli/operations/restore-source.js';
-import { noteAgeing } from '../cli/views/render-ageing.js';
-import { noteMoment } from '../cli/views/render-archive.js';
-import { notePredecessors } from '../cli/views/render-predecessors.js';
-import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.js';
-import type { JsonObject } from '../cli/terminal/output.js';
-import { readSavedAuthority, restoreCluster } from '../core/tools/backup/index.js';
-import type { NodeSource, RestoreReport } from '../core/tools/backup/index.js';
+import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.ts';
+import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.ts';
+import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.ts';
+import { shapeIn } from '../cli/backup/old-shape.ts';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { warnOfCluster } from '../cli/base/publish-guard.ts';
+import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { indexFlag } from '../cli/base/flags.ts';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.ts';
+import { networkFlags, networkOf } from '../cli/base/network-flags.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { openRestoreSource, sourceEndToJson } from '../cli/operations/restore-source.ts';
+import { noteAgeing } from '../cli/views/render-ageing.ts';
+import { noteMoment } from '../cli/views/render-archive.ts';
+import { notePredecessors } from '../cli/views/render-predecessors.ts';
+import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.ts';
+import type { JsonObject } from '../cli/terminal/output.ts';
+import { readSavedAuthority, restoreCluster } from '../core/tools/backup/index.ts';
+import type { NodeSource, RestoreReport } from '../core/tools/backup/index.ts';
 import {
   configuredLocation,
   DEFAULT_INIT_NODES,
   findCluster,
   supervisedAudienceOf,
-} from '../core/management/cluster/index.js';
-import { ClusterLayout } from '../core/io/config/cluster-layout.js';
-import { nodeFileSystem } from '../core/io/platform/node/node-file-system.js';
-import { installedUnitAudience } from '../core/io/platform/supervisor.js';
-import { workingDirectory } from '../core/io/platform/surroundings.js';
+} from '../core/management/cluster/index.ts';
+import { ClusterLayout } from '../core/io/config/cluster-layout.ts';
+import { nodeFileSystem } from '../core/io/platform/node/node-file-system.ts';
+import { installedUnitAudience } from '../core/io/platform/supervisor.ts';
+import { workingDirectory } from '../core/io/platform/surroundings.ts';
 
 export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup or an archive.';

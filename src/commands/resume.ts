@@ -2,9 +2,9 @@
  * omnikv resume: continues paused nodes with SIGCONT. Resuming a running node is not an error (U7).
  */
 
-import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.js';
-import { renderResume } from '../cli/views/render-report.js';
-import { resumeNodes } from '../core/management/cluster/index.js';
+import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
+import { renderResume } from '../cli/views/render-report.ts';
+import { resumeNodes } from '../core/management/cluster/index.ts';
 
 export default class Resume extends ClusterCommand {
   static override summary = 'Let paused nodes run again, all unless some are named.';

@@ -4,10 +4,10 @@
  */
 
 import { string } from '@oclif/core/args';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { faultDurationFlag, resetFlag } from '../cli/link-flags.js';
-import { renderScenario } from '../cli/views/render-links.js';
-import { runScenario } from '../core/management/admin/index.js';
+import { ClusterCommand } from '../cli/base/cluster-command.ts';
+import { faultDurationFlag, resetFlag } from '../cli/link-flags.ts';
+import { renderScenario } from '../cli/views/render-links.ts';
+import { runScenario } from '../core/management/admin/index.ts';
 
 export default class Scenario extends ClusterCommand {
   static override summary = 'Apply a named partial partition to the running cluster.';

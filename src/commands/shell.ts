@@ -8,14 +8,14 @@
 
 import { createInterface } from 'node:readline';
 import { boolean, string } from '@oclif/core/flags';
-import { timeoutFlag } from '../cli/base/flags.js';
-import { readLines } from '../cli/operations/line-reader.js';
-import { completeLine } from '../cli/operations/shell-completion.js';
-import { MAX_HISTORY_LINES, ShellHistory, historyPath } from '../cli/operations/shell-history.js';
-import { ShellRun } from '../cli/operations/shell-run.js';
-import { StoreCommand, type StoreFlags } from '../cli/operations/store-command.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { timeoutFlag } from '../cli/base/flags.ts';
+import { readLines } from '../cli/operations/line-reader.ts';
+import { completeLine } from '../cli/operations/shell-completion.ts';
+import { MAX_HISTORY_LINES, ShellHistory, historyPath } from '../cli/operations/shell-history.ts';
+import { ShellRun } from '../cli/operations/shell-run.ts';
+import { StoreCommand, type StoreFlags } from '../cli/operations/store-command.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { OmnikvError } from '../core/base/errors.ts';
 
 const PROMPT = 'omnikv> ';
 

@@ -7,20 +7,20 @@
 import { availableParallelism } from 'node:os';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { omnikv } from '../core/base/advice/index.js';
-import { BaseCommand } from '../cli/base/base-command.js';
-import { durationFlag, indexFlag } from '../cli/base/flags.js';
+import { omnikv } from '../core/base/advice/index.ts';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { durationFlag, indexFlag } from '../cli/base/flags.ts';
 import {
   describeProgress,
   describeRun,
   describeTally,
   tallyToJson,
-} from '../cli/proof/render-simulation.js';
-import { drawSeed, featuresFlag, formatSeed, seedFlag } from '../cli/proof/seeds.js';
-import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../core/base/errors.js';
-import type { Feature } from '../core/tools/simulator/index.js';
+} from '../cli/proof/render-simulation.ts';
+import { drawSeed, featuresFlag, formatSeed, seedFlag } from '../cli/proof/seeds.ts';
+import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import type { Feature } from '../core/tools/simulator/index.ts';
 
 const MAX_NODES = 7;
 const MAX_SEEDS = 100_000_000;
@@ -65,8 +65,8 @@ export default class Simulate extends BaseCommand {
 
   async #runOne(flags: SimulateFlags): Promise<void> {
     const [{ LEGEND }, { simulateSeed }] = await Promise.all([
-      import('../core/tools/simulator/index.js'),
-      import('../core/services/gateway-simulator/index.js'),
+      import('../core/tools/simulator/index.ts'),
+      import('../core/services/gateway-simulator/index.ts'),
     ]);
     const seed = flags.seed ?? drawSeed();
     // The run blocks the event loop, so Ctrl-C needs its default action to stop it.
@@ -91,8 +91,8 @@ export default class Simulate extends BaseCommand {
 
   async #runMany(flags: SimulateFlags, seedCount: number): Promise<void> {
     const [{ MARKS }, { runSeeds }] = await Promise.all([
-      import('../core/tools/simulator/index.js'),
-      import('../cli/proof/simulation-pool.js'),
+      import('../core/tools/simulator/index.ts'),
+      import('../cli/proof/simulation-pool.ts'),
     ]);
     const tally = new SimulationTally(MARKS);
     const startedMs = performance.now();

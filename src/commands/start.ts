@@ -2,34 +2,34 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { boolean, string } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { advice, omnikv, stopNodes } from '../core/base/advice/index.js';
+import { advice, omnikv, stopNodes } from '../core/base/advice/index.ts';
 import {
   ensureArchiver,
   stopChosenArchiver,
   type ArchiverStart,
   type ReportArchive,
-} from '../cli/backup/archiver.js';
-import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.js';
+} from '../cli/backup/archiver.ts';
+import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.ts';
 import {
   ClusterCommand,
   describeWork,
   nodesArgument,
   type DirectoryFlags,
   namedDirectory,
-} from '../cli/base/cluster-command.js';
-import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.js';
-import { clusterModeFlag, noPasswordFlag } from '../cli/base/gateway-flags.js';
+} from '../cli/base/cluster-command.ts';
+import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.ts';
+import { clusterModeFlag, noPasswordFlag } from '../cli/base/gateway-flags.ts';
 import {
   preparePort,
   requireNoUsers,
   storesNoPassword,
   wantedPortOf,
-} from '../cli/gateway-port.js';
-import { noteNoneDown, renderStart } from '../cli/views/render-report.js';
-import { warnOfCluster } from '../cli/base/publish-guard.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.js';
-import { allPids, nodesThatAre } from '../core/management/admin/index.js';
+} from '../cli/gateway-port.ts';
+import { noteNoneDown, renderStart } from '../cli/views/render-report.ts';
+import { warnOfCluster } from '../cli/base/publish-guard.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.ts';
+import { allPids, nodesThatAre } from '../core/management/admin/index.ts';
 import {
   awaitOrphans,
   completeRescue,
@@ -47,8 +47,8 @@ import {
   type LocalCluster,
   type StartedGateway,
   type StartReport,
-} from '../core/management/cluster/index.js';
-import { renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.js';
+} from '../core/management/cluster/index.ts';
+import { renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.ts';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
 

@@ -1,14 +1,14 @@
 /** omnikv stop: shuts nodes down gracefully. Stopping a node that is down is not an error. */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.js';
-import { byDefault, durationFlag } from '../cli/base/flags.js';
-import { renderStop } from '../cli/views/render-report.js';
-import { requireSavedData, stopNodes } from '../core/management/cluster/index.js';
-import { allPids, describeFailures, findDeadNodes } from '../core/management/admin/index.js';
-import { SHUTDOWN_GRACE_MS } from '../core/base/limits.js';
-import { stopChosenArchiver } from '../cli/backup/archiver.js';
-import { renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.js';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
+import { byDefault, durationFlag } from '../cli/base/flags.ts';
+import { renderStop } from '../cli/views/render-report.ts';
+import { requireSavedData, stopNodes } from '../core/management/cluster/index.ts';
+import { allPids, describeFailures, findDeadNodes } from '../core/management/admin/index.ts';
+import { SHUTDOWN_GRACE_MS } from '../core/base/limits.ts';
+import { stopChosenArchiver } from '../cli/backup/archiver.ts';
+import { renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.ts';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';

@@ -1,6 +1,6 @@
-import { BaseCommand } from '../cli/base/base-command.js';
-import { createToken } from '../core/io/founding/index.js';
-import { makePrivateIfNew } from '../core/tools/files/index.js';
+import { BaseCommand } from '../cli/base/base-command.ts';
+import { createToken } from '../core/io/founding/index.ts';
+import { makePrivateIfNew } from '../core/tools/files/index.ts';
 
 export default class Token extends BaseCommand {
   static override readonly effect = 'reads';

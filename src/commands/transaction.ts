@@ -1,11 +1,11 @@
-import { MAX_LINE_BYTES, readLines } from '../cli/operations/line-reader.js';
-import { writeAnswer } from '../cli/operations/operation-outcome.js';
-import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.js';
-import { argument } from '../cli/syntax/fields.js';
-import type { Word } from '../cli/syntax/line-syntax.js';
-import { TRANSACTION } from '../cli/verbs/transaction.js';
-import { OmnikvError } from '../core/base/errors.js';
-import { formatBytes } from '../core/base/text.js';
+import { MAX_LINE_BYTES, readLines } from '../cli/operations/line-reader.ts';
+import { writeAnswer } from '../cli/operations/operation-outcome.ts';
+import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.ts';
+import { argument } from '../cli/syntax/fields.ts';
+import type { Word } from '../cli/syntax/line-syntax.ts';
+import { TRANSACTION } from '../cli/verbs/transaction.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import { formatBytes } from '../core/base/text.ts';
 
 export default class Transaction extends VerbCommand {
   static override summary = 'Run several statements together or not at all (alias: txn).';

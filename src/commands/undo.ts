@@ -2,27 +2,27 @@
 
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { advice } from '../core/base/advice/index.js';
-import { readingKey, writingKey } from '../cli/backup/directory-access.js';
+import { advice } from '../core/base/advice/index.ts';
+import { readingKey, writingKey } from '../cli/backup/directory-access.ts';
 import {
   borrowBackupAccess,
   isOwnArchive,
   type BorrowedAccess,
-} from '../cli/backup/backup-settings.js';
-import type { DirectoryFlags } from '../cli/base/cluster-command.js';
-import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.js';
-import { dryRunFlag, givenFlags, replacementFlags, stateFlags } from '../cli/base/import-flags.js';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.js';
-import { momentFlags, selectedMoment } from '../cli/base/moment-flags.js';
-import { checkSelection } from '../cli/operations/replace-command.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
-import { runForget } from '../cli/undo/forget-command.js';
-import { runUndo } from '../cli/undo/undo-command.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { OmnikvError } from '../core/base/errors.js';
-import { addressBookOf, connectToCluster, isRemote } from '../core/management/cluster/index.js';
-import { importBackup } from '../core/tools/archive/index.js';
-import { isArchiveLocation, isBucketUrl } from '../core/tools/object-store/index.js';
+} from '../cli/backup/backup-settings.ts';
+import type { DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.ts';
+import { dryRunFlag, givenFlags, replacementFlags, stateFlags } from '../cli/base/import-flags.ts';
+import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+import { momentFlags, selectedMoment } from '../cli/base/moment-flags.ts';
+import { checkSelection } from '../cli/operations/replace-command.ts';
+import { StoreCommand } from '../cli/operations/store-command.ts';
+import { runForget } from '../cli/undo/forget-command.ts';
+import { runUndo } from '../cli/undo/undo-command.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import { addressBookOf, connectToCluster, isRemote } from '../core/management/cluster/index.ts';
+import { importBackup } from '../core/tools/archive/index.ts';
+import { isArchiveLocation, isBucketUrl } from '../core/tools/object-store/index.ts';
 
 /** The archive of an idle cluster may end a minute in the past. */
 const DEFAULT_WAIT_MS = 120_000;

@@ -1,27 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '@oclif/core/args';
-import { advice, omnikv } from '../core/base/advice/index.js';
-import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.js';
+import { advice, omnikv } from '../core/base/advice/index.ts';
+import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.ts';
 import {
   describeType,
   keyToJson,
   keyToLine,
   withExchange,
-} from '../cli/operations/database-reads.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
-import { counted } from '../cli/terminal/counted.js';
-import { renderTable } from '../cli/terminal/output.js';
-import { runStep } from '../cli/terminal/progress.js';
-import { scanKey } from '../cli/terminal/render-value.js';
-import { bytesOfText } from '../core/base/codec/byte-string.js';
-import { formatBytes } from '../core/base/text.js';
-import { ALL_DATABASES } from '../core/tools/redis-transfer/index.js';
+} from '../cli/operations/database-reads.ts';
+import { StoreCommand } from '../cli/operations/store-command.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { renderTable } from '../cli/terminal/output.ts';
+import { runStep } from '../cli/terminal/progress.ts';
+import { scanKey } from '../cli/terminal/render-value.ts';
+import { bytesOfText } from '../core/base/codec/byte-string.ts';
+import { formatBytes } from '../core/base/text.ts';
+import { ALL_DATABASES } from '../core/tools/redis-transfer/index.ts';
 import {
   KeySurvey,
   walkKeys,
   type MeasuredKey,
   type PrefixUsage,
-} from '../core/tools/survey/index.js';
+} from '../core/tools/survey/index.ts';
 
 /** The leader serves only other clients for at least this long after each step. */
 const PAUSE_MS = 2;

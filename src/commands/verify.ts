@@ -6,16 +6,16 @@
  */
 
 import { boolean } from '@oclif/core/flags';
-import { omnikv, replaceNodes } from '../core/base/advice/index.js';
-import { counted } from '../cli/terminal/counted.js';
-import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.js';
-import { timeoutFlag } from '../cli/base/flags.js';
-import { LogCommand, type LogTarget } from '../cli/log-command.js';
-import type { JsonObject } from '../cli/terminal/output.js';
-import { renderVerify, verifyError, verifyToJson } from '../cli/views/render-verify.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { verifyCluster } from '../core/management/admin/index.js';
-import { OmnikvError } from '../core/base/errors.js';
+import { omnikv, replaceNodes } from '../core/base/advice/index.ts';
+import { counted } from '../cli/terminal/counted.ts';
+import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../cli/base/flags.ts';
+import { LogCommand, type LogTarget } from '../cli/log-command.ts';
+import type { JsonObject } from '../cli/terminal/output.ts';
+import { renderVerify, verifyError, verifyToJson } from '../cli/views/render-verify.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { verifyCluster } from '../core/management/admin/index.ts';
+import { OmnikvError } from '../core/base/errors.ts';
 
 export default class Verify extends LogCommand {
   static override readonly effect = 'reads';
@@ -67,7 +67,7 @@ export default class Verify extends LogCommand {
   }
 
   async #verifyLog(target: LogTarget): Promise<{ answer: JsonObject; error?: OmnikvError }> {
-    const { verifyFiles } = await import('../core/tools/backup/index.js');
+    const { verifyFiles } = await import('../core/tools/backup/index.ts');
     const { pid, isRunning } = target;
     try {
       const found = verifyFiles(target.files);

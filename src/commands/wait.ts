@@ -1,13 +1,13 @@
 import { string } from '@oclif/core/flags';
-import { ClusterCommand } from '../cli/base/cluster-command.js';
-import { timeoutFlag } from '../cli/base/flags.js';
+import { ClusterCommand } from '../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../cli/base/flags.ts';
 import {
   sentenceOn,
   statusToJson,
   collectOverview,
   parseWaitCondition,
   waitFor,
-} from '../core/management/admin/index.js';
+} from '../core/management/admin/index.ts';
 
 export default class Wait extends ClusterCommand {
   static override readonly effect = 'reads';

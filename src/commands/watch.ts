@@ -1,11 +1,11 @@
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
-import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.js';
-import { usageError } from '../cli/base/to-omnikv-error.js';
-import { StoreCommand } from '../cli/operations/store-command.js';
-import { printChanges, selectorOf } from '../cli/operations/print-changes.js';
-import { warnOfSkippedKeys } from '../cli/operations/skipped-keys.js';
-import { EXIT } from '../core/base/errors.js';
+import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.ts';
+import { usageError } from '../cli/base/to-omnikv-error.ts';
+import { StoreCommand } from '../cli/operations/store-command.ts';
+import { printChanges, selectorOf } from '../cli/operations/print-changes.ts';
+import { warnOfSkippedKeys } from '../cli/operations/skipped-keys.ts';
+import { EXIT } from '../core/base/errors.ts';
 
 export default class Watch extends StoreCommand {
   static override readonly effect = 'reads';

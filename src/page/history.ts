@@ -6,7 +6,7 @@
  * with events. The history survives a restart of the dashboard server.
  */
 
-import type { Scene } from './state/scene.js';
+import type { Scene } from './state/scene.ts';
 
 export const KEPT_MS = 600_000;
 const FULL_DETAIL_MS = 60_000;

@@ -1,10 +1,10 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
-import type { Notice } from './draw/notice-line.js';
-import { linkTo, parseAddress, type Address, type Go, type View } from './state/address.js';
-import type { ActionRecord } from './state/scene.js';
-import type { Server } from './state/server.js';
-import { NOTHING_YET, watch, type Watched } from './watch.js';
+import type { Notice } from './draw/notice-line.tsx';
+import { linkTo, parseAddress, type Address, type Go, type View } from './state/address.ts';
+import type { ActionRecord } from './state/scene.ts';
+import type { Server } from './state/server.ts';
+import { NOTHING_YET, watch, type Watched } from './watch.ts';
 
 export function useWatched(server: Server): Watched {
   const [watched, setWatched] = useState(NOTHING_YET);

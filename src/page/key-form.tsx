@@ -3,9 +3,9 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 
-import { UserText } from './draw/user-text.js';
-import { getWords, putWords } from './state/commands.js';
-import type { Act } from './hooks.js';
+import { UserText } from './draw/user-text.tsx';
+import { getWords, putWords } from './state/commands.ts';
+import type { Act } from './hooks.ts';
 
 export interface KeyFormProps {
   readonly pid: number;

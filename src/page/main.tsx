@@ -1,9 +1,9 @@
 import { render } from 'preact';
 
-import { App } from './app.js';
-import { isAddress } from './state/address.js';
-import { Server } from './state/server.js';
-import { takeToken } from './token.js';
+import { App } from './app.tsx';
+import { isAddress } from './state/address.ts';
+import { Server } from './state/server.ts';
+import { takeToken } from './token.ts';
 
 const token = await takeToken().catch(() => undefined);
 render(<App server={new Server(token)} />, document.getElementById('page')!);

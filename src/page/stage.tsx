@@ -7,16 +7,16 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
-import { healing, scenarios } from './state/commands.js';
-import { ActionButtons, type ActionsProps } from './draw/buttons.js';
-import { linkAt, linksCrossed, nodeAt } from './draw/cut-line.js';
-import { Graph, layOut, type GraphLayout } from './draw/graph.js';
-import { ItemList } from './draw/item-list.js';
-import { NoticeLine, type Notice } from './draw/notice-line.js';
-import { distance, type Point } from './draw/place-nodes.js';
-import { useSize } from './draw/use-size.js';
-import type { Scene } from './state/scene.js';
-import type { Selection } from './state/selection.js';
+import { healing, scenarios } from './state/commands.ts';
+import { ActionButtons, type ActionsProps } from './draw/buttons.tsx';
+import { linkAt, linksCrossed, nodeAt } from './draw/cut-line.ts';
+import { Graph, layOut, type GraphLayout } from './draw/graph.tsx';
+import { ItemList } from './draw/item-list.tsx';
+import { NoticeLine, type Notice } from './draw/notice-line.tsx';
+import { distance, type Point } from './draw/place-nodes.ts';
+import { useSize } from './draw/use-size.ts';
+import type { Scene } from './state/scene.ts';
+import type { Selection } from './state/selection.ts';
 
 export interface StageProps extends Omit<ActionsProps, 'actions'> {
   readonly scene: Scene;

@@ -6,9 +6,9 @@
  * single-use code instead, and exchanges it for the token.
  */
 
-import type { CodeRequest, TokenResponse } from '../core/services/dashboard/scene.js';
-import { isAddress, parseAddress } from './state/address.js';
-import { Server } from './state/server.js';
+import type { CodeRequest, TokenResponse } from '../core/services/dashboard/scene.ts';
+import { isAddress, parseAddress } from './state/address.ts';
+import { Server } from './state/server.ts';
 
 const KEPT_AS = 'omnikv.token';
 const CODE = /^code=(.+)$/;

@@ -3,10 +3,10 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import { TourCard } from './draw/tour-card.js';
-import type { Act } from './hooks.js';
-import type { Scene } from './state/scene.js';
-import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.js';
+import { TourCard } from './draw/tour-card.tsx';
+import type { Act } from './hooks.ts';
+import type { Scene } from './state/scene.ts';
+import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.ts';
 
 /** The caller keeps the progress, so that it survives a visit to another view. */
 export function useTourProgress({ picture }: Scene) {

@@ -2,10 +2,10 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 
-import { shortcutOf } from './draw/shortcut.js';
-import { actionsOn, healing } from './state/commands.js';
-import type { ClusterOverview } from './state/scene.js';
-import type { Selection } from './state/selection.js';
+import { shortcutOf } from './draw/shortcut.ts';
+import { actionsOn, healing } from './state/commands.ts';
+import type { ClusterOverview } from './state/scene.ts';
+import type { Selection } from './state/selection.ts';
 
 export interface ShortcutsProps {
   readonly overview: ClusterOverview;

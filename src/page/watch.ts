@@ -4,9 +4,9 @@
  * again.
  */
 
-import { remember } from './history.js';
-import type { ActionRecord, Scene, ScenesAnswer } from './state/scene.js';
-import { ResponseError, type Server } from './state/server.js';
+import { remember } from './history.ts';
+import type { ActionRecord, Scene, ScenesAnswer } from './state/scene.ts';
+import { ResponseError, type Server } from './state/server.ts';
 
 export interface Watched {
   /** `refused` means that the server rejects the page's token. */

@@ -1,5 +1,5 @@
 import { render } from 'preact';
 
-import { App } from './view/app.js';
+import { App } from './view/app.tsx';
 
 render(<App />, document.getElementById('playground')!);

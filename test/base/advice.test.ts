@@ -12,8 +12,8 @@ import {
   SUPERVISORS,
   UPGRADE_NODES,
   type SupervisedAudience,
-} from '../../src/core/base/advice/index.js';
-import { adviceFor, adviceOf, ERROR_IDS, OmnikvError } from '../../src/core/base/errors.js';
+} from '../../src/core/base/advice/index.ts';
+import { adviceFor, adviceOf, ERROR_IDS, OmnikvError } from '../../src/core/base/errors.ts';
 
 const SYSTEMD: SupervisedAudience = {
   supervisor: 'systemd',

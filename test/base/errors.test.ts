@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 
-import { PersistentStorage, type EntryCodec } from '../../src/core/index.js';
-import { systemError } from '../../src/core/base/system-error.js';
+import { PersistentStorage, type EntryCodec } from '../../src/core/index.ts';
+import { systemError } from '../../src/core/base/system-error.ts';
 
 function foreignError(message: string, code: string): Error {
   const error = runInNewContext('new Error(message)', { message }) as Error;

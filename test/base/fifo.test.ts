@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { Fifo } from '../../src/core/base/fifo.js';
-import { movedItems } from '../support/moved-items.js';
+import { Fifo } from '../../src/core/base/fifo.ts';
+import { movedItems } from '../support/moved-items.ts';
 
 it('a queue behaves like an array, and shares no array with its caller', async () => {
   const kind = fc.constantFrom('push', 'pushAll', 'unshift', 'shift', 'take');

@@ -3,36 +3,36 @@
  * a constant, `npx vitest run limits-page --update` writes them into the pages.
  */
 
-import * as limits from '../../src/core/base/limits.js';
-import { gatewayShareOf } from '../../src/core/io/platform/memory/memory-limits.js';
+import * as limits from '../../src/core/base/limits.ts';
+import { gatewayShareOf } from '../../src/core/io/platform/memory/memory-limits.ts';
 import {
   connectionLimits,
   tlsHandshakeLimit,
-} from '../../src/core/io/transport/connection-limits.js';
-import * as format from '../../src/core/logic/kv/model/format-constants.js';
-import { MAX_U64 } from '../../src/core/logic/kv/model/value.js';
-import * as lineReader from '../../src/cli/operations/line-reader.js';
-import * as scan from '../../src/cli/verbs/scan.js';
-import * as acceptedClient from '../../src/core/io/transport/accepted-client.js';
-import * as healthServer from '../../src/core/io/transport/port/health-server.js';
-import * as access from '../../src/core/logic/kv/model/access.js';
-import * as validate from '../../src/core/logic/kv/model/validate.js';
-import * as matcher from '../../src/core/logic/lua/library/matcher.js';
-import * as luaArguments from '../../src/core/logic/lua/runtime/arguments.js';
-import * as lexer from '../../src/core/logic/lua/syntax/lexer.js';
-import * as roundTrips from '../../src/core/logic/omnipaxos/roles/round-trips.js';
-import * as namedClients from '../../src/core/logic/redis-commands/commands/named-clients.js';
-import * as sharedScripts from '../../src/core/logic/redis-commands/commands/shared-scripts.js';
-import * as budget from '../../src/core/logic/redis-commands/execution/budget.js';
-import * as nodeLink from '../../src/core/runtime/client/dispatch/node-link.js';
-import * as callCheck from '../../src/core/runtime/client/kv/call-check.js';
-import * as reads from '../../src/core/runtime/replica/redis/reads.js';
-import * as headroom from '../../src/core/runtime/replica/requests/headroom.js';
-import * as changeHistory from '../../src/core/runtime/replica/watch/change-history.js';
-import * as guessThrottle from '../../src/core/services/redis-gateway/commands/guess-throttle.js';
-import * as subscriptions from '../../src/core/services/redis-gateway/events/subscriptions.js';
-import * as gatewayMemory from '../../src/core/services/redis-gateway/model/memory-limits.js';
-import * as record from '../../src/core/tools/formats/record.js';
+} from '../../src/core/io/transport/connection-limits.ts';
+import * as format from '../../src/core/logic/kv/model/format-constants.ts';
+import { MAX_U64 } from '../../src/core/logic/kv/model/value.ts';
+import * as lineReader from '../../src/cli/operations/line-reader.ts';
+import * as scan from '../../src/cli/verbs/scan.ts';
+import * as acceptedClient from '../../src/core/io/transport/accepted-client.ts';
+import * as healthServer from '../../src/core/io/transport/port/health-server.ts';
+import * as access from '../../src/core/logic/kv/model/access.ts';
+import * as validate from '../../src/core/logic/kv/model/validate.ts';
+import * as matcher from '../../src/core/logic/lua/library/matcher.ts';
+import * as luaArguments from '../../src/core/logic/lua/runtime/arguments.ts';
+import * as lexer from '../../src/core/logic/lua/syntax/lexer.ts';
+import * as roundTrips from '../../src/core/logic/omnipaxos/roles/round-trips.ts';
+import * as namedClients from '../../src/core/logic/redis-commands/commands/named-clients.ts';
+import * as sharedScripts from '../../src/core/logic/redis-commands/commands/shared-scripts.ts';
+import * as budget from '../../src/core/logic/redis-commands/execution/budget.ts';
+import * as nodeLink from '../../src/core/runtime/client/dispatch/node-link.ts';
+import * as callCheck from '../../src/core/runtime/client/kv/call-check.ts';
+import * as reads from '../../src/core/runtime/replica/redis/reads.ts';
+import * as headroom from '../../src/core/runtime/replica/requests/headroom.ts';
+import * as changeHistory from '../../src/core/runtime/replica/watch/change-history.ts';
+import * as guessThrottle from '../../src/core/services/redis-gateway/commands/guess-throttle.ts';
+import * as subscriptions from '../../src/core/services/redis-gateway/events/subscriptions.ts';
+import * as gatewayMemory from '../../src/core/services/redis-gateway/model/memory-limits.ts';
+import * as record from '../../src/core/tools/formats/record.ts';
 
 /** Rows of cells, beginning with the heading. */
 export type Table = readonly (readonly string[])[];

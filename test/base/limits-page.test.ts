@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readRoot, ROOT } from '../style/sources.js';
-import { INTERNAL_LIMITS, USER_LIMITS, type Table } from './limit-tables.js';
+import { readRoot, ROOT } from '../style/sources.ts';
+import { INTERNAL_LIMITS, USER_LIMITS, type Table } from './limit-tables.ts';
 
 const GENERATED = /(?<=<!-- limits:(\S+) -->\n)[^]*?(?=<!-- end -->)/g;
 

@@ -4,12 +4,12 @@
  */
 
 import { expect, it } from 'vitest';
-import type { Command } from '../../src/core/logic/kv/operations/command.js';
-import * as limits from '../../src/core/base/limits.js';
-import { ENTRY_PREFIX_BYTES } from '../../src/core/io/storage/format/batch-codec.js';
-import { RECORD_HEADER_BYTES } from '../../src/core/io/storage/format/record.js';
-import { encodeCommand } from '../../src/core/logic/kv/operations/command-codec.js';
-import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../src/core/logic/wire/frame.js';
+import type { Command } from '../../src/core/logic/kv/operations/command.ts';
+import * as limits from '../../src/core/base/limits.ts';
+import { ENTRY_PREFIX_BYTES } from '../../src/core/io/storage/format/batch-codec.ts';
+import { RECORD_HEADER_BYTES } from '../../src/core/io/storage/format/record.ts';
+import { encodeCommand } from '../../src/core/logic/kv/operations/command-codec.ts';
+import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../src/core/logic/wire/frame.ts';
 
 const ELECTION_TIMEOUT_MS = limits.TICK_MS * limits.DEFAULT_ELECTION_TICK_TIMEOUT;
 /** The overhead of a message or record in addition to its entries, including all headers. */

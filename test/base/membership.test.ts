@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { differenceOf, membershipOf } from '../../src/core/base/membership.js';
+import { differenceOf, membershipOf } from '../../src/core/base/membership.ts';
 
 const three = { configurationId: 1, pid: 1, peers: [3, 2] };
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { diskUseOf } from '../../bench/load/disk.js';
+import { diskUseOf } from '../../bench/load/disk.ts';
 
 let directory: string;
 

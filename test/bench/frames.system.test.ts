@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 
-import { readFrames, u32 } from '../../bench/skeleton/frames.js';
+import { readFrames, u32 } from '../../bench/skeleton/frames.ts';
 
 it.each([1, 3, 7, 1_000])('reassembles frames that arrive in pieces of %i bytes', (pieceBytes) => {
   const bodies = ['', 'a', 'hello', 'x'.repeat(300)];

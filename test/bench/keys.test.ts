@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { keyDraw, keyName } from '../../bench/load/keys.js';
+import { keyDraw, keyName } from '../../bench/load/keys.ts';
 
 /** Returns `count` numbers that are evenly spaced between 0 and 1. */
 function evenly(count: number): () => number {

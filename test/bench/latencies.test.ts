@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { Latencies, mergeLatencies, sliceMsOf } from '../../bench/load/latencies.js';
+import { Latencies, mergeLatencies, sliceMsOf } from '../../bench/load/latencies.ts';
 
 const WINDOW = { startMs: 1_000, durationMs: 1_000 };
 

@@ -1,6 +1,6 @@
 /** Sample measurements for the tests of the reports. */
 
-import type { Measurement } from '../../bench/load/report.js';
+import type { Measurement } from '../../bench/load/report.ts';
 
 export function measured(system: string, repetition: number, opsPerSecond: number): Measurement {
   const slices = [0, 100, 200].map((atMs) => ({ atMs, opsPerSecond, p50Ms: 1, p99Ms: 10 }));

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { partsOf } from '../../bench/load/load-options.js';
-import { readBenchOptions } from '../../bench/load/options.js';
+import { partsOf } from '../../bench/load/load-options.ts';
+import { readBenchOptions } from '../../bench/load/options.ts';
 
 it('defaults to a closed loop of puts against the skeleton', () => {
   const { systems, run, repetitions } = readBenchOptions([]);

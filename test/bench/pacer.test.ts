@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { Pacer } from '../../bench/load/pacer.js';
+import { Pacer } from '../../bench/load/pacer.ts';
 
 class ManualTime {
   nowMs = 0;

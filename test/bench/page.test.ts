@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { renderSection, withResults } from '../../bench/table/page.js';
-import { rowOf } from '../../bench/harness/rows.js';
-import { SECTIONS } from '../../bench/table/sections.js';
-import { readRoot } from '../style/sources.js';
+import { renderSection, withResults } from '../../bench/table/page.ts';
+import { rowOf } from '../../bench/harness/rows.ts';
+import { SECTIONS } from '../../bench/table/sections.ts';
+import { readRoot } from '../style/sources.ts';
 
 const names = SECTIONS.map(({ name }) => name);
 const measure = (page: string, sections: readonly string[], setup: string): string =>

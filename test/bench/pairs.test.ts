@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { measureSlices } from '../../bench/gate/pairs.js';
+import { measureSlices } from '../../bench/gate/pairs.ts';
 
 it('finds two equal sides equal on a machine that becomes slower with every run', async () => {
   let rate = 1_000;

@@ -7,12 +7,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { EtcdProxy, senderOf } from '../../bench/partitions/etcd-proxy.js';
-import { linksFileOf, roundOf } from '../../bench/partitions/links-file.js';
-import { renumbered, SharedHistory } from '../../bench/partitions/shared-history.js';
-import { freePorts } from '../../bench/ports.js';
-import { parseLinksFile } from '../../src/core/io/config/links-file.js';
-import { CUT, NO_FAULT } from '../../src/core/logic/wire/link-fault.js';
+import { EtcdProxy, senderOf } from '../../bench/partitions/etcd-proxy.ts';
+import { linksFileOf, roundOf } from '../../bench/partitions/links-file.ts';
+import { renumbered, SharedHistory } from '../../bench/partitions/shared-history.ts';
+import { freePorts } from '../../bench/ports.ts';
+import { parseLinksFile } from '../../src/core/io/config/links-file.ts';
+import { CUT, NO_FAULT } from '../../src/core/logic/wire/link-fault.ts';
 
 it('writes the links file as the nodes read it', () => {
   const text = linksFileOf([

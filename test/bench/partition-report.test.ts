@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { plotRuns } from '../../bench/partitions/plot.js';
-import { renderRuns, targetsOf, type Run } from '../../bench/partitions/report.js';
+import { plotRuns } from '../../bench/partitions/plot.ts';
+import { renderRuns, targetsOf, type Run } from '../../bench/partitions/report.ts';
 
 const QUORUM_LOSS: Run = {
   system: 'omnikv',

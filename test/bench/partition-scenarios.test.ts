@@ -9,7 +9,7 @@ import {
   scenariosNamed,
   type LinkTrouble,
   type ScenarioName,
-} from '../../bench/partitions/scenario.js';
+} from '../../bench/partitions/scenario.ts';
 
 const FIVE = [1, 2, 3, 4, 5];
 const ROLES = rolesOf(FIVE, 3);

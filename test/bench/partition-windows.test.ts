@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import type { NodeView } from '../../bench/partitions/cluster.js';
+import type { NodeView } from '../../bench/partitions/cluster.ts';
 import {
   availabilityOf,
   emptyWindows,
@@ -14,7 +14,7 @@ import {
   windowsOf,
   type Acknowledgement,
   type Sample,
-} from '../../bench/partitions/windows.js';
+} from '../../bench/partitions/windows.ts';
 
 const CUT = { fromMs: 1_000, toMs: 1_500 };
 

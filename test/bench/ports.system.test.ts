@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts, PORTS_PER_BLOCK, reserveBlock } from '../../bench/ports.js';
+import { freePorts, PORTS_PER_BLOCK, reserveBlock } from '../../bench/ports.ts';
 
 const FIRST_EPHEMERAL_PORT = 32_768;
 

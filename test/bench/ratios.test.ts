@@ -3,9 +3,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { format, formatRatio } from '../../bench/harness/comparison.js';
-import { compareOutcomes } from '../../bench/sick/outcome.js';
-import { readRoot } from '../style/sources.js';
+import { format, formatRatio } from '../../bench/harness/comparison.ts';
+import { compareOutcomes } from '../../bench/sick/outcome.ts';
+import { readRoot } from '../style/sources.ts';
 
 const BENCHMARKS = 'docs/reference/benchmarks.md';
 

@@ -4,10 +4,10 @@
 
 import { expect, it } from 'vitest';
 
-import { renderCsv } from '../../bench/load/csv.js';
-import { median } from '../../bench/harness/figures.js';
-import { opsPerSecond, ratiosOf, renderRatios, renderResults } from '../../bench/load/report.js';
-import { measured } from './measurements.js';
+import { renderCsv } from '../../bench/load/csv.ts';
+import { median } from '../../bench/harness/figures.ts';
+import { opsPerSecond, ratiosOf, renderRatios, renderResults } from '../../bench/load/report.ts';
+import { measured } from './measurements.ts';
 
 const DRIFTING = [
   measured('omnikv', 1, 100),

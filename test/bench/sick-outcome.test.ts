@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import type { Write } from '../../bench/sick/clients.js';
-import { compareOutcomes, outcomeOf } from '../../bench/sick/outcome.js';
+import type { Write } from '../../bench/sick/clients.ts';
+import { compareOutcomes, outcomeOf } from '../../bench/sick/outcome.ts';
 
 const TIMELINE = { faultMs: 100, healedMs: 200, endMs: 300 };
 const write = (startedMs: number, acknowledgedMs: number): Write => ({ startedMs, acknowledgedMs });

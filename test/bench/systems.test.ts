@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { systemsAgainst } from '../../bench/systems/systems.js';
+import { systemsAgainst } from '../../bench/systems/systems.ts';
 
 function namesAgainst(list: string): readonly string[] {
   return systemsAgainst(list).map(({ system }) => system.name);

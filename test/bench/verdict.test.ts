@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { intervalOf, verdictOf } from '../../bench/gate/verdict.js';
+import { intervalOf, verdictOf } from '../../bench/gate/verdict.ts';
 
 it('computes the textbook interval for five ratios', () => {
   // log ratios -0.1, -0.05, 0, 0.05, 0.1: mean 0, standard error 0.07906 / √5 = 0.03536, t = 2.776.

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { Writes } from '../../bench/sizing/writes.js';
+import { Writes } from '../../bench/sizing/writes.ts';
 
 const writes = new Writes(
   [10, 11, 60, 62, 65].map((atMs) => ({ count: 5, firstMs: atMs, lastMs: atMs + 0.5 })),

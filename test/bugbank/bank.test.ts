@@ -5,8 +5,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { loaderOf } from './loader.js';
-import { MUTANTS } from './mutants.js';
+import { loaderOf } from './loader.ts';
+import { MUTANTS } from './mutants.ts';
 
 /** These errors mean that the mutated code does not even run, which proves nothing. */
 const BROKEN = /^(?:TypeError|ReferenceError|SyntaxError)$/;

@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { applyEdits } from './mutant-plugin.js';
-import { MUTANTS, NOT_APPLICABLE } from './mutants.js';
-import { isWorthRecording, SEEDS } from './seeds.js';
+import { ROOT } from '../style/sources.ts';
+import { applyEdits } from './mutant-plugin.ts';
+import { MUTANTS, NOT_APPLICABLE } from './mutants.ts';
+import { isWorthRecording, SEEDS } from './seeds.ts';
 
 describe('the bug bank', () => {
   it('gives every incident a number of its own', () => {

@@ -1,6 +1,6 @@
 /** Loads modules of this repository by path, with or without a mutant. */
 
-import type { Load } from './mutant.js';
+import type { Load } from './mutant.ts';
 
 /** `query`: empty, or `?mutant=ID`, which mutant-plugin.ts understands. */
 export function loaderOf(query: string): Load {

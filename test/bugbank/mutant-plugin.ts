@@ -11,7 +11,7 @@ import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Plugin } from 'vitest/config';
 
-import type { Edit, Mutant } from './mutant.js';
+import type { Edit, Mutant } from './mutant.ts';
 
 const QUERY = /\?mutant=(\d+)$/;
 /** Type imports vanish when a module is compiled. */
@@ -139,5 +139,5 @@ class ImportGraph {
 
 function sourcePath(importer: string, source: string): string {
   const from = dirname(importer.replace(QUERY, ''));
-  return resolve(from, source.replace(QUERY, '')).replace(/\.js$/, '.ts');
+  return resolve(from, source.replace(QUERY, ''));
 }

@@ -5,8 +5,8 @@
  * under `?mutant=ID`. A change must match exactly one place, so that it cannot silently miss.
  */
 
-import type { Feature } from '../../src/core/tools/simulator/index.js';
-import type { ScenarioName } from '../explore/scenarios.js';
+import type { Feature } from '../../src/core/tools/simulator/index.ts';
+import type { ScenarioName } from '../explore/scenarios.ts';
 
 export interface Edit {
   /** The path from the root of the repository. */

@@ -1,7 +1,7 @@
-import type * as Simulator from '../../src/core/services/gateway-simulator/index.js';
-import { loaderOf } from './loader.js';
-import { MUTANTS } from './mutants.js';
-import { SEEDS } from './seeds.js';
+import type * as Simulator from '../../src/core/services/gateway-simulator/index.ts';
+import { loaderOf } from './loader.ts';
+import { MUTANTS } from './mutants.ts';
+import { SEEDS } from './seeds.ts';
 
 /**
  * Whether the simulator reports a violation with the mutant applied. Any change to the source may

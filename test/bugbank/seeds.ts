@@ -5,7 +5,7 @@
  * Written anew by `npm run bugbank -- --write`, as whatever changes what a seed does may require.
  */
 
-import type { Mutant } from './mutant.js';
+import type { Mutant } from './mutant.ts';
 
 /**
  * Whether a test can afford to replay the mutant. A change to the source may change the run of its seed,

@@ -5,8 +5,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MUTANTS } from './mutants.js';
-import { isNoticedBySimulator } from './noticed-by-simulator.js';
+import { MUTANTS } from './mutants.ts';
+import { isNoticedBySimulator } from './noticed-by-simulator.ts';
 
 /** One each of replication, leader election and durability. */
 const CANARIES = [30, 21, 1];

@@ -3,8 +3,8 @@
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 
-import { wrapAdvice } from '../../src/cli/terminal/wrap-text.js';
-import * as actions from '../../src/core/base/advice/actions.js';
+import { wrapAdvice } from '../../src/cli/terminal/wrap-text.ts';
+import * as actions from '../../src/core/base/advice/actions.ts';
 import {
   layOut,
   leadOf,
@@ -12,14 +12,14 @@ import {
   renderSuggestions,
   SHELL,
   SUPERVISORS,
-} from '../../src/core/base/advice/index.js';
-import { adviceFor, ERROR_IDS } from '../../src/core/base/errors.js';
+} from '../../src/core/base/advice/index.ts';
+import { adviceFor, ERROR_IDS } from '../../src/core/base/errors.ts';
 import {
   allTemplates,
   alternativesOf,
   templatesIn,
   type SourceTemplate,
-} from '../support/advice-sources.js';
+} from '../support/advice-sources.ts';
 
 const { advice, omnikv, recoverNodes } = actions;
 

@@ -17,8 +17,8 @@ import {
   renderLines,
   type Action,
   type Audience,
-} from '../../src/core/base/advice/index.js';
-import { AWKWARD_VALUES, parseCommand, typed } from '../support/real-parser.js';
+} from '../../src/core/base/advice/index.ts';
+import { AWKWARD_VALUES, parseCommand, typed } from '../support/real-parser.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-advice-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -6,9 +6,9 @@ import {
   elsewhere,
   renderAll,
   type Advice,
-} from '../../src/core/base/advice/index.js';
-import { fixedTime } from '../../src/cli/base/parse-time.js';
-import { typed } from '../support/real-parser.js';
+} from '../../src/core/base/advice/index.ts';
+import { fixedTime } from '../../src/cli/base/parse-time.ts';
+import { typed } from '../support/real-parser.ts';
 
 function after(line: string, next: Advice, isAtTerminal = false): string | undefined {
   const invocation = typed(line.split(' '), isAtTerminal);

@@ -3,9 +3,9 @@
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 
-import { omnikv } from '../../src/core/base/advice/index.js';
-import { allTemplates, alternativesOf, type SourceTemplate } from '../support/advice-sources.js';
-import { AWKWARD_VALUES, parseCommand, type Parsed } from '../support/real-parser.js';
+import { omnikv } from '../../src/core/base/advice/index.ts';
+import { allTemplates, alternativesOf, type SourceTemplate } from '../support/advice-sources.ts';
+import { AWKWARD_VALUES, parseCommand, type Parsed } from '../support/real-parser.ts';
 
 type Value = string | readonly string[];
 

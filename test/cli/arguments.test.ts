@@ -3,12 +3,12 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { givenDirectory, prepareArguments, wantsJson } from '../../src/cli/base/arguments.js';
-import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
-import { parseDuration } from '../../src/cli/base/units.js';
-import { parseWholeNumber } from '../../src/cli/base/value-argument.js';
-import { editDistance, nearest } from '../../src/core/base/text.js';
-import { commandLine, formatDuration } from '../../src/core/base/text.js';
+import { givenDirectory, prepareArguments, wantsJson } from '../../src/cli/base/arguments.ts';
+import { describe as describeUnknown } from '../../src/cli/command-not-found.ts';
+import { parseDuration } from '../../src/cli/base/units.ts';
+import { parseWholeNumber } from '../../src/cli/base/value-argument.ts';
+import { editDistance, nearest } from '../../src/core/base/text.ts';
+import { commandLine, formatDuration } from '../../src/core/base/text.ts';
 
 describe('raw arguments', () => {
   it('may have --dir and --json before the command', () => {

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { readBackupConfig } from '../../src/core/io/config/backup-config.js';
-import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { storeFlags } from '../../src/core/management/cluster/archiver/archiver-supervisor.js';
-import type { Cluster } from '../../src/core/management/cluster/index.js';
-import { variableChanges } from '../../src/core/tools/archive/backup-access.js';
+import { readBackupConfig } from '../../src/core/io/config/backup-config.ts';
+import { ClusterLayout } from '../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { storeFlags } from '../../src/core/management/cluster/archiver/archiver-supervisor.ts';
+import type { Cluster } from '../../src/core/management/cluster/index.ts';
+import { variableChanges } from '../../src/core/tools/archive/backup-access.ts';
 
 function directoryWith(settings: string): Cluster {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-settings-'));

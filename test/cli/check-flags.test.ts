@@ -1,8 +1,8 @@
 /** No word becomes an argument or a flag's value by accident. */
 
 import { expect, it } from 'vitest';
-import { prepareArguments } from '../../src/cli/base/arguments.js';
-import { checkFlags } from '../../src/cli/base/check-flags.js';
+import { prepareArguments } from '../../src/cli/base/arguments.ts';
+import { checkFlags } from '../../src/cli/base/check-flags.ts';
 
 const flags = {
   json: { type: 'boolean' },

@@ -1,8 +1,8 @@
 /** The command groups cover all commands. */
 
 import { expect, it } from 'vitest';
-import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
-import { sourceFiles } from '../style/sources.js';
+import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.ts';
+import { sourceFiles } from '../style/sources.ts';
 
 it('every command that is not hidden is in one group', () => {
   const shown = sourceFiles(['src/commands']).filter(

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
+import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.ts';
 
 it('every command says exactly once on which hosts it works', () => {
   const files = readdirSync('src/commands', { recursive: true, encoding: 'utf8' });

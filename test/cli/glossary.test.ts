@@ -1,13 +1,13 @@
 /** Lookups of `omnikv explain` in src/cli/glossary.md, which must define every term on the screens. */
 
 import { describe, expect, it } from 'vitest';
-import { drawCluster } from '../../src/cli/views/draw-cluster.js';
-import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.js';
-import { detailTable } from '../../src/cli/views/render-status.js';
-import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.js';
-import { isErrorId } from '../../src/core/base/errors.js';
-import { WAITS_FOR } from '../../src/core/logic/omnipaxos/model/waits-for.js';
-import { labPicture, labStatus, type Lab } from '../support/lab-status.js';
+import { drawCluster } from '../../src/cli/views/draw-cluster.ts';
+import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.ts';
+import { detailTable } from '../../src/cli/views/render-status.ts';
+import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.ts';
+import { isErrorId } from '../../src/core/base/errors.ts';
+import { WAITS_FOR } from '../../src/core/logic/omnipaxos/model/waits-for.ts';
+import { labPicture, labStatus, type Lab } from '../support/lab-status.ts';
 
 const entries = readGlossary();
 const words = entries.map(({ word }) => word);

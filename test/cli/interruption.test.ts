@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { Interruption } from '../../src/cli/terminal/interruption.js';
+import { Interruption } from '../../src/cli/terminal/interruption.ts';
 
 it('never listens for SIGPIPE, which would kill the process once the listener is removed', () => {
   const before = process.listenerCount('SIGPIPE');

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { parseByteRate, parsePercent } from '../../src/cli/base/units.js';
-import { shapeOf } from '../../src/cli/link-shape.js';
-import { formatByteRate, formatPercent } from '../../src/core/base/text.js';
+import { parseByteRate, parsePercent } from '../../src/cli/base/units.ts';
+import { shapeOf } from '../../src/cli/link-shape.ts';
+import { formatByteRate, formatPercent } from '../../src/core/base/text.ts';
 
 describe('a percentage', () => {
   it.each([

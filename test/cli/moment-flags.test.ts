@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { parseTime } from '../../src/cli/base/parse-time.js';
+import { parseTime } from '../../src/cli/base/parse-time.ts';
 
 const NOW_MS = Date.parse('2026-07-01T12:00:00Z');
 

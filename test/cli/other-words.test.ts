@@ -1,11 +1,11 @@
 /** Command names from other tools lead to suggestions of existing commands, and shadow none. */
 
 import { expect, it } from 'vitest';
-import { describe as describeUnknown } from '../../src/cli/command-not-found.js';
-import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
-import { OTHER_WORDS } from '../../src/cli/base/other-words.js';
-import { renderAdvice } from '../../src/core/base/advice/index.js';
-import { parseOperation } from '../../src/cli/verbs/operation-line.js';
+import { describe as describeUnknown } from '../../src/cli/command-not-found.ts';
+import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.ts';
+import { OTHER_WORDS } from '../../src/cli/base/other-words.ts';
+import { renderAdvice } from '../../src/core/base/advice/index.ts';
+import { parseOperation } from '../../src/cli/verbs/operation-line.ts';
 
 const commands = COMMAND_GROUPS.flatMap((group) => group.commands);
 

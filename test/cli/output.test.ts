@@ -5,14 +5,14 @@
 import { execFileSync } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { advice, elsewhere, omnikv, startNodes } from '../../src/core/base/advice/index.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { Output, quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.js';
-import { printable, shellQuote } from '../../src/core/base/text.js';
-import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.js';
-import { wrapText } from '../../src/cli/terminal/wrap-text.js';
-import { memoryOutput } from '../support/memory-output.js';
-import { keyCommand } from '../../src/cli/syntax/verb.js';
+import { advice, elsewhere, omnikv, startNodes } from '../../src/core/base/advice/index.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { Output, quoteForMessage, renderTable, toJson } from '../../src/cli/terminal/output.ts';
+import { printable, shellQuote } from '../../src/core/base/text.ts';
+import { scanLine, writeValue, valueToJson } from '../../src/cli/terminal/render-value.ts';
+import { wrapText } from '../../src/cli/terminal/wrap-text.ts';
+import { memoryOutput } from '../support/memory-output.ts';
+import { keyCommand } from '../../src/cli/syntax/verb.ts';
 
 const error = new OmnikvError('OMNIKV_NO_QUORUM', '1 of 3 nodes is running', {
   suggestions: ['omnikv recover 2'],

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 
-import { afterReaping } from '../../src/cli/base/own-start.js';
+import { afterReaping } from '../../src/cli/base/own-start.ts';
 
 /** Stands for the child's pid, which only the first program knows. */
 const CHILD = 999_999_999;

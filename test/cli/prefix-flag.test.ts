@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { prefixLimitOf } from '../../src/cli/base/prefix-flag.js';
-import type { Output } from '../../src/cli/terminal/output.js';
+import { prefixLimitOf } from '../../src/cli/base/prefix-flag.ts';
+import type { Output } from '../../src/cli/terminal/output.ts';
 
 function parse(given: string[] | undefined) {
   const warnings: string[] = [];

@@ -2,30 +2,30 @@
  * Status, reports, progress and log lines, as people and programs read them.
  */
 
-import { findingLines, textOfLine } from '../../src/cli/views/render-findings.js';
-import { SHELL } from '../../src/core/base/advice/index.js';
+import { findingLines, textOfLine } from '../../src/cli/views/render-findings.ts';
+import { SHELL } from '../../src/core/base/advice/index.ts';
 import {
   findingsOf,
   statusToJson,
   type ClusterStatus,
   type NodeView,
-} from '../../src/core/management/admin/index.js';
+} from '../../src/core/management/admin/index.ts';
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { decidedIdxOf, gatherLog } from '../../src/cli/views/log-contents.js';
-import { LogTail } from '../../src/cli/views/log-tail.js';
-import { runStep } from '../../src/cli/terminal/progress.js';
-import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/render-log-line.js';
-import { renderRecover, renderStop } from '../../src/cli/views/render-report.js';
-import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.js';
-import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.js';
-import type { InspectedItem } from '../../src/core/io/storage/index.js';
-import { toFailure } from '../../src/core/runtime/server/fatal.js';
-import { ioError } from '../../src/core/io/storage/format/storage-errors.js';
-import { labStatus, type Lab } from '../support/lab-status.js';
-import { memoryOutput } from '../support/memory-output.js';
+import { decidedIdxOf, gatherLog } from '../../src/cli/views/log-contents.ts';
+import { LogTail } from '../../src/cli/views/log-tail.ts';
+import { runStep } from '../../src/cli/terminal/progress.ts';
+import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/render-log-line.ts';
+import { renderRecover, renderStop } from '../../src/cli/views/render-report.ts';
+import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.ts';
+import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.ts';
+import type { InspectedItem } from '../../src/core/io/storage/index.ts';
+import { toFailure } from '../../src/core/runtime/server/fatal.ts';
+import { ioError } from '../../src/core/io/storage/format/storage-errors.ts';
+import { labStatus, type Lab } from '../support/lab-status.ts';
+import { memoryOutput } from '../support/memory-output.ts';
 
 function node(pid: number, change: Partial<NodeView> = {}): NodeView {
   return {

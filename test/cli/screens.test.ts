@@ -6,18 +6,18 @@
 
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.js';
-import { drawCluster } from '../../src/cli/views/draw-cluster.js';
-import { drawCommandList, drawFirstSteps } from '../../src/cli/views/draw-help.js';
-import { drawTop } from '../../src/cli/views/draw-top.js';
-import type { TimedLine } from '../../src/cli/views/event-lines.js';
-import { renderWhy } from '../../src/cli/views/render-why.js';
-import { wrapText } from '../../src/cli/terminal/wrap-text.js';
-import { eventsBetween } from '../../src/core/management/admin/events/cluster-events.js';
-import { describeEvent } from '../../src/core/management/admin/events/describe-events.js';
-import type { ClusterOverview } from '../../src/core/management/admin/status/cluster-overview.js';
-import { explainStatus } from '../../src/core/management/admin/findings/explain-cluster.js';
-import { labPicture, labStatus, labSummary, type Lab } from '../support/lab-status.js';
+import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.ts';
+import { drawCluster } from '../../src/cli/views/draw-cluster.ts';
+import { drawCommandList, drawFirstSteps } from '../../src/cli/views/draw-help.ts';
+import { drawTop } from '../../src/cli/views/draw-top.ts';
+import type { TimedLine } from '../../src/cli/views/event-lines.ts';
+import { renderWhy } from '../../src/cli/views/render-why.ts';
+import { wrapText } from '../../src/cli/terminal/wrap-text.ts';
+import { eventsBetween } from '../../src/core/management/admin/events/cluster-events.ts';
+import { describeEvent } from '../../src/core/management/admin/events/describe-events.ts';
+import type { ClusterOverview } from '../../src/core/management/admin/status/cluster-overview.ts';
+import { explainStatus } from '../../src/core/management/admin/findings/explain-cluster.ts';
+import { labPicture, labStatus, labSummary, type Lab } from '../support/lab-status.ts';
 
 const SIZES = [
   { columns: 80, rows: 24 },

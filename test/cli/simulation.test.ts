@@ -1,9 +1,9 @@
 /** The totals of many simulated runs, and how they are printed. */
 
 import { describe, expect, it } from 'vitest';
-import { describeTally, tallyToJson } from '../../src/cli/proof/render-simulation.js';
-import { SimulationTally } from '../../src/cli/proof/simulation-tally.js';
-import type { SimulationReport } from '../../src/core/tools/simulator/index.js';
+import { describeTally, tallyToJson } from '../../src/cli/proof/render-simulation.ts';
+import { SimulationTally } from '../../src/cli/proof/simulation-tally.ts';
+import type { SimulationReport } from '../../src/core/tools/simulator/index.ts';
 
 function report(change: Partial<SimulationReport> = {}): SimulationReport {
   return {

@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { Interruption } from '../../src/cli/terminal/interruption.js';
-import { guardingMemory } from '../../src/cli/undo/memory-guard.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { newGroupMemoryGauge } from '../../src/core/io/platform/linux/control-group.js';
-import { until } from '../support/until.js';
+import { Interruption } from '../../src/cli/terminal/interruption.ts';
+import { guardingMemory } from '../../src/cli/undo/memory-guard.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { newGroupMemoryGauge } from '../../src/core/io/platform/linux/control-group.ts';
+import { until } from '../support/until.ts';
 
 const MiB = 1_024 * 1_024;
 

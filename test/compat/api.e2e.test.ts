@@ -3,10 +3,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { SUPPORTED_COMMIT } from '../support/released-build.js';
-import { IS_OWN_PACKAGE, IS_RECORDING, PACKAGE, releaseFile } from './package-under-test.js';
-import { formatReport, reportOf } from './report.js';
-import { breaksOf, type Report } from './shape.js';
+import { SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { IS_OWN_PACKAGE, IS_RECORDING, PACKAGE, releaseFile } from './package-under-test.ts';
+import { formatReport, reportOf } from './report.ts';
+import { breaksOf, type Report } from './shape.ts';
 
 const RECORDED = join(import.meta.dirname, 'api.json');
 const RELEASED = releaseFile(SUPPORTED_COMMIT, 'api.json');

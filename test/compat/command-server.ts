@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 
-import { runCli, type CliOptions } from '../support/cli.js';
+import { runCli, type CliOptions } from '../support/cli.ts';
 
 interface Request extends CliOptions {
   readonly args: readonly string[];

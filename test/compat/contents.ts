@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 
-import { wallClockMs } from '../support/until.js';
-import { IS_RECORDING, releaseFile } from './package-under-test.js';
+import { wallClockMs } from '../support/until.ts';
+import { IS_RECORDING, releaseFile } from './package-under-test.ts';
 
 /** For each key, a digest of its type and value, and then its TTLs and those of its fields. */
 export type Contents = Record<string, readonly [digest: string, ...ttlsMs: number[]]>;

@@ -5,10 +5,10 @@ import { cpSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import type { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { expectContents } from './contents.js';
-import { copyOf, startIn } from './recorded-data.js';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { expectContents } from './contents.ts';
+import { copyOf, startIn } from './recorded-data.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 

@@ -10,9 +10,9 @@ import {
   PersistentStorage,
   replicate,
   withStopSigns,
-} from '../../src/core/index.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { copyOf } from './recorded-data.js';
+} from '../../src/core/index.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { copyOf } from './recorded-data.ts';
 
 const BIG = { big: 2n ** 64n };
 

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { freePorts } from '../../bench/ports.js';
-import { SUPPORTED_COMMIT } from '../support/released-build.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { forwardingTo, serveCommands } from './command-server.js';
-import { IS_OWN_PACKAGE, IS_RECORDING, PACKAGE, releaseFile } from './package-under-test.js';
+import { freePorts } from '../../bench/ports.ts';
+import { SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { forwardingTo, serveCommands } from './command-server.ts';
+import { IS_OWN_PACKAGE, IS_RECORDING, PACKAGE, releaseFile } from './package-under-test.ts';
 
 const cluster = new TempCluster('cluster');
 const project = join(cluster.root, 'project');

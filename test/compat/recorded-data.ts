@@ -4,8 +4,8 @@ import { chmodSync, cpSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
-import { releaseFile } from './package-under-test.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { releaseFile } from './package-under-test.ts';
 
 export interface Release {
   readonly commit: string;

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
-import type { Fields, Members, Report, Shape, Signature } from './shape.js';
+import type { Fields, Members, Report, Shape, Signature } from './shape.ts';
 
 interface EntryPoint {
   readonly types?: string;

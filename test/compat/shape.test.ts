@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { breaksOf, type Fields, type Report, type Shape } from './shape.js';
+import { breaksOf, type Fields, type Report, type Shape } from './shape.ts';
 
 function api(takes: Fields, gives: Shape = 'void'): Report {
   const types = { List: { fields: { 'next?': '#List' } } };

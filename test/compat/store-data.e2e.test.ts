@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, it } from 'vitest';
 
-import { untilHandedOver } from '../support/earlier-hand-over.js';
-import { releasedCommand } from '../support/released-build.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
-import { contentsOf, differingKeys, expectContents, recordedContents } from './contents.js';
-import { copyOf, RELEASES, startIn, type Release } from './recorded-data.js';
+import { untilHandedOver } from '../support/earlier-hand-over.ts';
+import { releasedCommand } from '../support/released-build.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
+import { contentsOf, differingKeys, expectContents, recordedContents } from './contents.ts';
+import { copyOf, RELEASES, startIn, type Release } from './recorded-data.ts';
 
 const TIMEOUT_MS = 600_000;
 

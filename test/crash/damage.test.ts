@@ -6,14 +6,14 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { verifyLog } from '../../src/core/io/storage/index.js';
-import { IS_CRASH_SOAK, TIMEOUT_MS } from '../support/crash-checks.js';
-import { DamageOracle, type Expectation } from '../support/damage-oracle.js';
-import { append, ballot, LogRun, snapshot } from '../support/log-run.js';
-import type { MemoryFileSystem } from '../support/memory-file-system.js';
-import { DATA_PATH, StorageBench, texts } from '../support/storage-bench.js';
-import { sweep } from '../support/sweep.js';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { verifyLog } from '../../src/core/io/storage/index.ts';
+import { IS_CRASH_SOAK, TIMEOUT_MS } from '../support/crash-checks.ts';
+import { DamageOracle, type Expectation } from '../support/damage-oracle.ts';
+import { append, ballot, LogRun, snapshot } from '../support/log-run.ts';
+import type { MemoryFileSystem } from '../support/memory-file-system.ts';
+import { DATA_PATH, StorageBench, texts } from '../support/storage-bench.ts';
+import { sweep } from '../support/sweep.ts';
 
 const SECTOR_BYTES = 512;
 /**

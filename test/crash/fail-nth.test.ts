@@ -7,14 +7,14 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { exactly, openAfter, StateCount, TIMEOUT_MS } from '../support/crash-checks.js';
-import { crashStates, worstCase } from '../support/crash-states.js';
-import { WORKLOAD_NAMES, WORKLOADS, type Workload } from '../support/crash-workloads.js';
-import { append, boundsOf, LogRun } from '../support/log-run.js';
-import { failNth, type Call } from '../support/disk-faults.js';
-import { MemoryFileSystem } from '../support/memory-file-system.js';
-import { sweep } from '../support/sweep.js';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { exactly, openAfter, StateCount, TIMEOUT_MS } from '../support/crash-checks.ts';
+import { crashStates, worstCase } from '../support/crash-states.ts';
+import { WORKLOAD_NAMES, WORKLOADS, type Workload } from '../support/crash-workloads.ts';
+import { append, boundsOf, LogRun } from '../support/log-run.ts';
+import { failNth, type Call } from '../support/disk-faults.ts';
+import { MemoryFileSystem } from '../support/memory-file-system.ts';
+import { sweep } from '../support/sweep.ts';
 
 const counts = new StateCount();
 

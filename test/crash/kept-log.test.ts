@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { flushed } from '../io/storage/flush-stories.js';
-import { crashStates } from '../support/crash-states.js';
-import { changeAt, KeptRun, numbers } from '../support/kept-run.js';
-import type { MemoryFileSystem } from '../support/memory-file-system.js';
-import { sweep } from '../support/sweep.js';
+import { flushed } from '../io/storage/flush-stories.ts';
+import { crashStates } from '../support/crash-states.ts';
+import { changeAt, KeptRun, numbers } from '../support/kept-run.ts';
+import type { MemoryFileSystem } from '../support/memory-file-system.ts';
+import { sweep } from '../support/sweep.ts';
 
 async function withReplacedEntries(): Promise<KeptRun> {
   const run = await KeptRun.open();

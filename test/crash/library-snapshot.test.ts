@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { jsonCodec, PersistentStorage } from '../../src/core/io/storage/index.js';
-import { collectWarnings, Programs } from '../entry-points/library/programs.js';
-import { crashStates } from '../support/crash-states.js';
-import { StorageBench } from '../support/storage-bench.js';
-import { sweep } from '../support/sweep.js';
+import { jsonCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
+import { collectWarnings, Programs } from '../entry-points/library/programs.ts';
+import { crashStates } from '../support/crash-states.ts';
+import { StorageBench } from '../support/storage-bench.ts';
+import { sweep } from '../support/sweep.ts';
 
 const warnings = collectWarnings();
 const optionsOf = (bench: StorageBench) => ({ ...bench.options, codec: jsonCodec() });

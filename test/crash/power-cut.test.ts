@@ -5,7 +5,7 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import type { OmnikvError } from '../../src/core/base/errors.js';
+import type { OmnikvError } from '../../src/core/base/errors.ts';
 import {
   exactly,
   goOn,
@@ -15,12 +15,12 @@ import {
   PLAN,
   StateCount,
   TIMEOUT_MS,
-} from '../support/crash-checks.js';
-import { crashStates, worstCase } from '../support/crash-states.js';
-import { lived, WORKLOAD_NAMES } from '../support/crash-workloads.js';
-import { append, boundsOf, LogRun } from '../support/log-run.js';
-import { MemoryFileSystem } from '../support/memory-file-system.js';
-import { sweep } from '../support/sweep.js';
+} from '../support/crash-checks.ts';
+import { crashStates, worstCase } from '../support/crash-states.ts';
+import { lived, WORKLOAD_NAMES } from '../support/crash-workloads.ts';
+import { append, boundsOf, LogRun } from '../support/log-run.ts';
+import { MemoryFileSystem } from '../support/memory-file-system.ts';
+import { sweep } from '../support/sweep.ts';
 
 const counts = new StateCount();
 

@@ -6,13 +6,13 @@
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { parseInvitation } from '../../src/core/io/certificates/index.js';
-import { readAddressesFile } from '../../src/core/io/config/addresses-file.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { parseInvitation } from '../../src/core/io/certificates/index.ts';
+import { readAddressesFile } from '../../src/core/io/config/addresses-file.ts';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.44';

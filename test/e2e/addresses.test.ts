@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { RUN_JS } from '../support/cli.js';
-import { HostCluster } from '../support/host-cluster.js';
-import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
-import { DEADLINE_MS, until } from '../support/until.js';
+import { ROOT } from '../style/sources.ts';
+import { RUN_JS } from '../support/cli.ts';
+import { HostCluster } from '../support/host-cluster.ts';
+import { Hosts, lacksHosts, type Host } from '../support/hosts.ts';
+import { DEADLINE_MS, until } from '../support/until.ts';
 
 const TOKEN = '0123456789abcdef'.repeat(4);
 

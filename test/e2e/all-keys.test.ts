@@ -3,12 +3,12 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
-import type { Client } from '../../src/core/runtime/client/index.js';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.js';
-import { fileOf } from '../logic/rdb/local-files.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
+import type { Client } from '../../src/core/runtime/client/index.ts';
+import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
+import { fileOf } from '../logic/rdb/local-files.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const DEADLINE_MS = 4_102_444_800_123;
 let cluster: TempCluster;

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 it('a cluster expects its archive after a restart and a restore, until an admin gives it up', async () => {
   const [cluster, restored] = [new TempCluster('c'), new TempCluster('c')];

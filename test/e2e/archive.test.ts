@@ -4,10 +4,10 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 const cluster = new TempCluster('db');
 const restoredCluster = new TempCluster();

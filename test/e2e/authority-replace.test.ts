@@ -3,11 +3,11 @@
 import { cpSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { keyIdOf, readSavedAuthority } from '../../src/core/io/certificates/index.js';
-import { advised, paste } from '../support/rescue-hosts.js';
-import { RotationDrill, trustOf } from '../support/rotation-drill.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { keyIdOf, readSavedAuthority } from '../../src/core/io/certificates/index.ts';
+import { advised, paste } from '../support/rescue-hosts.ts';
+import { RotationDrill, trustOf } from '../support/rotation-drill.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 vi.setConfig({ testTimeout: 300_000 });
 

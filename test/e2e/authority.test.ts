@@ -6,9 +6,9 @@
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { bytesOfHex } from '../../src/core/base/bytes.js';
-import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
-import type { Credentials, Identity } from '../../src/core/base/identity.js';
+import { bytesOfHex } from '../../src/core/base/bytes.ts';
+import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
+import type { Credentials, Identity } from '../../src/core/base/identity.ts';
 import {
   createKey,
   formatInvitation,
@@ -19,16 +19,16 @@ import {
   readCredentials,
   readSavedAuthority,
   renewalRequestCodec,
-} from '../../src/core/io/certificates/index.js';
-import { realScheduler } from '../../src/core/io/platform/node/real-time.js';
-import { dial } from '../../src/core/io/transport/dial.js';
-import type { FrameSocket } from '../../src/core/io/transport/frame-socket.js';
-import { callNode } from '../../src/core/io/transport/port/node-service.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.js';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
-import { RotationDrill, trustOf } from '../support/rotation-drill.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+} from '../../src/core/io/certificates/index.ts';
+import { realScheduler } from '../../src/core/io/platform/node/real-time.ts';
+import { dial } from '../../src/core/io/transport/dial.ts';
+import type { FrameSocket } from '../../src/core/io/transport/frame-socket.ts';
+import { callNode } from '../../src/core/io/transport/port/node-service.ts';
+import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.ts';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
+import { RotationDrill, trustOf } from '../support/rotation-drill.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const drill = new RotationDrill('127.0.0.71');
 const { db1 } = drill;

@@ -12,12 +12,12 @@ import {
 import { hostname } from 'node:os';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { untilArchiver } from '../support/kept-backup.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { printedIn } from '../support/printed-command.js';
-import { useS3Endpoint } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { untilArchiver } from '../support/kept-backup.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { useS3Endpoint } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 function newCluster(): TempCluster {
   const cluster = new TempCluster('c');

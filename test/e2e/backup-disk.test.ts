@@ -4,10 +4,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { untilArchiver } from '../support/kept-backup.js';
-import { OMNIKV, RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import { untilArchiver } from '../support/kept-backup.ts';
+import { OMNIKV, RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const cluster = new TempCluster('c');
 const [disk, mountPoint] = [cluster.path('../disk'), cluster.path('../my mount')];

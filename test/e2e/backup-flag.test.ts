@@ -5,16 +5,16 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
+import { freePorts } from '../../bench/ports.ts';
 import { processesOf } from '../../scripts/support/processes.js';
-import type { ArchiverRecord } from '../../src/core/management/cluster/directory/archiver-record.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { backupIn, untilArchiver } from '../support/kept-backup.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { RunProcess } from '../support/run-process.js';
-import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import type { ArchiverRecord } from '../../src/core/management/cluster/directory/archiver-record.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { backupIn, untilArchiver } from '../support/kept-backup.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { S3_KEYS, useS3Endpoint } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 /** Each frozen child takes two of the five seconds that a node has to stop, and a busy machine the rest. */
 const LONG_GRACE = {

@@ -3,11 +3,11 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { printedIn } from '../support/printed-command.js';
-import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { S3_KEYS, useS3Endpoint } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster('c');
 const key = cluster.path('../key');

@@ -4,11 +4,11 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { codeBlocks } from '../support/console-examples.js';
-import { backupIn, untilArchiver } from '../support/kept-backup.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { codeBlocks } from '../support/console-examples.ts';
+import { backupIn, untilArchiver } from '../support/kept-backup.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { S3_KEYS, useS3Endpoint } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const PLACE = 's3://acme-backups/shop';
 

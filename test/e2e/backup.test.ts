@@ -3,12 +3,12 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment } from '../support/cli.js';
-import { endpointsOf } from '../support/endpoints.js';
-import { sweep } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
-import { openHandle, type Client } from '../support/handle.js';
+import { RUN_JS, cliEnvironment } from '../support/cli.ts';
+import { endpointsOf } from '../support/endpoints.ts';
+import { sweep } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
+import { openHandle, type Client } from '../support/handle.ts';
 
 const FIRST_RESTORED = 2 ** 40;
 const WRITERS = sweep({ part: 4, whole: 16 });

@@ -7,9 +7,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { envelopeOf, runCli } from '../support/cli.js';
-import type { CliOptions, CliResult } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { envelopeOf, runCli } from '../support/cli.ts';
+import type { CliOptions, CliResult } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

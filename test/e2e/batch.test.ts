@@ -5,9 +5,9 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment } from '../support/cli.js';
-import { sweep } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { RUN_JS, cliEnvironment } from '../support/cli.ts';
+import { sweep } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

@@ -3,11 +3,11 @@ import { execaNode } from 'execa';
 import { Redis } from 'ioredis';
 import { expect, it } from 'vitest';
 
-import type * as Systems from '../../bench/cloud/systems.js';
-import type * as Script from '../../bench/harness/script.js';
+import type * as Systems from '../../bench/cloud/systems.ts';
+import type * as Script from '../../bench/harness/script.ts';
 
-const built = (path: string) => new URL(`../../build/bench/${path}`, import.meta.url);
-const DRIVER = fileURLToPath(built('load/main.js'));
+const inBench = (path: string) => new URL(`../../bench/${path}`, import.meta.url);
+const DRIVER = fileURLToPath(inBench('load/main.ts'));
 
 it('the benchmark driver starts, loads and reports omnikv and the skeleton', async () => {
   const flags = '--repetitions 1 --duration 1 --warm-up 1 --rate 50 --concurrency 2 --keys 10';
@@ -22,8 +22,10 @@ it('the benchmark driver starts, loads and reports omnikv and the skeleton', asy
 });
 
 it('the benchmarks with emulated delays start a cluster that serves Redis clients', async () => {
-  const { withStarted } = (await import(built('harness/script.js').href)) as typeof Script;
-  const { startEmulatedOmnikv } = (await import(built('cloud/systems.js').href)) as typeof Systems;
+  const { withStarted } = (await import(inBench('harness/script.ts').href)) as typeof Script;
+  const { startEmulatedOmnikv } = (await import(
+    inBench('cloud/systems.ts').href
+  )) as typeof Systems;
   const reply = await withStarted(
     (directory) => startEmulatedOmnikv(directory, process.env),
     async ({ path }) => {

@@ -3,7 +3,7 @@
  */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 describe('omnikv bench', () => {
   const cluster = new TempCluster();

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { execa, execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { requireInstalled } from '../support/jest.js';
+import { ROOT } from '../style/sources.ts';
+import { requireInstalled } from '../support/jest.ts';
 
 const PROGRAM = `
 import { defineMachine, issueCredentials, OmniPaxosConfig, PersistentStorage, replicate } from 'omnikv';

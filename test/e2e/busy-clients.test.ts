@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { hostname } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 it('top names a client that polls, with its user, its host and its command', async () => {
   const cluster = new TempCluster();

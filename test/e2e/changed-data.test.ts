@@ -13,10 +13,10 @@ import {
 import { basename } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { connect } from '../../src/core/entry-points/api/index.js';
-import { GUARD_FILE } from '../../src/core/io/platform/ports/index.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { connect } from '../../src/core/entry-points/api/index.ts';
+import { GUARD_FILE } from '../../src/core/io/platform/ports/index.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 async function started(nodeCount: number): Promise<TempCluster> {
   const cluster = new TempCluster('c');

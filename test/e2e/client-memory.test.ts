@@ -9,14 +9,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../src/core/base/limits.js';
+import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../src/core/base/limits.ts';
 import {
   encodeClientRequest,
   encodeHello,
   PROTOCOL_VERSIONS,
-} from '../../src/core/logic/wire/index.js';
-import { ServerCluster } from '../support/server-process.js';
-import type { Client } from '../support/handle.js';
+} from '../../src/core/logic/wire/index.ts';
+import { ServerCluster } from '../support/server-process.ts';
+import type { Client } from '../support/handle.ts';
 
 const MiB = 1024 * 1024;
 const CLIENTS = 250;

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, renameSync } from 'node:fs';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { lacksHosts } from '../support/hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { lacksHosts } from '../support/hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const first = new TempCluster('one');
 const second = new TempCluster('two');

@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { RUN_JS, cliEnvironment, runCli } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { RUN_JS, cliEnvironment, runCli } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const run = promisify(execFile);
 const cluster = new TempCluster('lab');

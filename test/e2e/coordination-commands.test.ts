@@ -1,9 +1,9 @@
 /** The commands for expiry, transactions and the quota, on a real cluster. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

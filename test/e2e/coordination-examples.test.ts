@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
-import { ROOT } from '../style/sources.js';
-import { until } from '../support/until.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { ROOT } from '../style/sources.ts';
+import { until } from '../support/until.ts';
 
 const JOB_COUNT = 150;
 const CHANGE_COUNT = 100;

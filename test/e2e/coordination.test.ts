@@ -4,13 +4,13 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/entry-points/api/index.js';
-import { follow, track } from '../entry-points/api/virtual-cluster.js';
-import { readRoot, ROOT } from '../style/sources.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { Examples } from '../support/examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import { connect, type Kv } from '../../src/core/entry-points/api/index.ts';
+import { follow, track } from '../entry-points/api/virtual-cluster.ts';
+import { readRoot, ROOT } from '../style/sources.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { Examples } from '../support/examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 const children: ChildProcess[] = [];

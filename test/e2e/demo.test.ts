@@ -6,11 +6,11 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
-import type { ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
+import type { ScenesAnswer } from '../../src/core/services/dashboard/scene.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
 
 let child: ChildProcess | undefined;
 

@@ -3,7 +3,7 @@
 import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 interface Status {
   readonly nodes: readonly {

@@ -8,14 +8,14 @@ import { networkInterfaces } from 'node:os';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { sendSignal } from '../../src/cli/job/job-processes.js';
-import { machine } from '../../src/core/io/platform/machine.js';
-import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { sendSignal } from '../../src/cli/job/job-processes.ts';
+import { machine } from '../../src/core/io/platform/machine.ts';
+import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 let project: TempCluster;
 let stops: (() => Promise<unknown>)[];

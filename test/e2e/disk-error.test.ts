@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, vi } from 'vitest';
 
-import { ServerCluster } from '../support/server-process.js';
+import { ServerCluster } from '../support/server-process.ts';
 
 const SOURCE = fileURLToPath(new URL('../support/failing-disk.c', import.meta.url));
 const hasCompiler = spawnSync('cc', ['--version']).status === 0;

@@ -2,11 +2,11 @@
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Client } from '../../src/core/runtime/client/client.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { startCluster } from '../../src/core/entry-points/testing/index.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { Client } from '../../src/core/runtime/client/client.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { startCluster } from '../../src/core/entry-points/testing/index.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

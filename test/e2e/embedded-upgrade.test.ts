@@ -11,9 +11,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
-import { LOAD_PAUSE_MS, until } from '../support/until.js';
+import { ROOT } from '../style/sources.ts';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { LOAD_PAUSE_MS, until } from '../support/until.ts';
 
 const IDS = [1, 2, 3];
 const TIMEOUT_MS = 600_000;

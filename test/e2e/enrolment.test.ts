@@ -3,13 +3,13 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../src/core/io/founding/index.js';
-import { enrol } from '../../src/core/management/cluster/enrol.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../src/core/io/founding/index.ts';
+import { enrol } from '../../src/core/management/cluster/enrol.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 const root = new TempCluster();
 const processes: (ArchiverProcess | RunProcess)[] = [];

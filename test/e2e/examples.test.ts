@@ -6,12 +6,12 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../bench/ports.js';
-import { HISTORY_HEADER } from '../../src/core/tools/checker/index.js';
-import { RUN_JS, cliEnvironment } from '../support/cli.js';
-import { countingEntries, writeBackup } from '../support/state-files.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { HISTORY_HEADER } from '../../src/core/tools/checker/index.ts';
+import { RUN_JS, cliEnvironment } from '../support/cli.ts';
+import { countingEntries, writeBackup } from '../support/state-files.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 interface CommandManifest {
   readonly id: string;

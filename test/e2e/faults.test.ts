@@ -5,11 +5,11 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { parseBallot } from '../../src/core/logic/omnipaxos/model/ballot.js';
-import { RUN_JS, cliEnvironment } from '../support/cli.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { parseBallot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import { RUN_JS, cliEnvironment } from '../support/cli.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 interface NodeJson {
   readonly pid: number;

@@ -10,9 +10,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { ERROR_IDS } from '../../src/core/base/errors.js';
-import { ServerCluster, type ServerProcess } from '../support/server-process.js';
-import { until } from '../support/until.js';
+import { ERROR_IDS } from '../../src/core/base/errors.ts';
+import { ServerCluster, type ServerProcess } from '../support/server-process.ts';
+import { until } from '../support/until.ts';
 
 const GREEDY = fileURLToPath(new URL('../support/greedy-clients.js', import.meta.url));
 const OPEN_FILES = 320;

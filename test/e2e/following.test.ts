@@ -6,11 +6,11 @@ import { connect } from 'node:net';
 import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** No other test uses this loopback address, so none can take the port between two steps. */
 const HOST = '127.0.0.141';

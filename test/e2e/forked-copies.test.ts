@@ -4,8 +4,8 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 afterAll(() => cluster.dispose());

@@ -3,17 +3,17 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
-import { answerCodec, keyOfToken } from '../../src/core/io/founding/index.js';
-import { silentLogger } from '../../src/core/io/platform/node/file-logger.js';
-import { nodeClock } from '../../src/core/io/platform/node/node-clock.js';
-import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.js';
-import { TlsListener } from '../../src/core/io/transport/port/tls-listener.js';
-import { RunProcess } from '../support/run-process.js';
-import { filesWith } from '../support/search-files.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
+import { answerCodec, keyOfToken } from '../../src/core/io/founding/index.ts';
+import { silentLogger } from '../../src/core/io/platform/node/file-logger.ts';
+import { nodeClock } from '../../src/core/io/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.ts';
+import { TlsListener } from '../../src/core/io/transport/port/tls-listener.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { filesWith } from '../support/search-files.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const root = new TempCluster();
 const running = new Map<number, RunProcess>();

@@ -18,8 +18,8 @@ import {
 } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TempCluster } from '../support/temp-cluster.js';
-import { during, until } from '../support/until.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { during, until } from '../support/until.ts';
 
 const MiB = 1024 * 1024;
 const cluster = new TempCluster('small');

@@ -3,11 +3,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { SocketExchange } from '../logic/redis-commands/differential/exchange.js';
-import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { SourceRedis } from '../tools/redis-transfer/source-redis.js';
+import { freePorts } from '../../bench/ports.ts';
+import { SocketExchange } from '../logic/redis-commands/differential/exchange.ts';
+import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { SourceRedis } from '../tools/redis-transfer/source-redis.ts';
 
 const REPLACE = ['--replace', '--yes'];
 const MISSING = NOT_FOUND.trim();

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
-import { Examples } from '../support/examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.ts';
+import { Examples } from '../support/examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 /** These pages share one cluster, which the first creates and the later ones change. */
 const COMMAND_PAGES = [

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { DEADLINE_MS } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { DEADLINE_MS } from '../support/until.ts';
 
 /** No other test uses these loopback addresses, so none can take a port between two steps. */
 const NAMES = ['127.0.0.71', '127.0.0.72', '127.0.0.73'] as const;

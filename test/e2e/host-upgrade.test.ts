@@ -7,19 +7,19 @@ import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
+import { freePorts } from '../../bench/ports.ts';
 import {
   HIGHEST_LEVEL,
   LOWEST_SERVED_LEVEL,
-} from '../../src/core/logic/kv/model/format-constants.js';
-import { contentsOf, differingKeys, recordedContents } from '../compat/contents.js';
-import { releaseFile } from '../compat/package-under-test.js';
-import { ROOT } from '../style/sources.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { releasedCommand, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+} from '../../src/core/logic/kv/model/format-constants.ts';
+import { contentsOf, differingKeys, recordedContents } from '../compat/contents.ts';
+import { releaseFile } from '../compat/package-under-test.ts';
+import { ROOT } from '../style/sources.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { releasedCommand, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const HOSTS = ['db1', 'db2', 'db3'];
 const BEGINNINGS = [

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { HostCluster, HostLoad } from '../support/host-cluster.js';
-import { lacksHosts } from '../support/hosts.js';
+import { HostCluster, HostLoad } from '../support/host-cluster.ts';
+import { lacksHosts } from '../support/hosts.ts';
 
 const ONLY_SEED = 'omnikv://db1?credentials=tls/client.pem';
 

@@ -16,10 +16,10 @@ import {
 } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { parseRunFile } from '../../src/core/io/config/run-file.js';
-import { systemKind } from '../../src/core/io/platform/system.js';
-import { RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { parseRunFile } from '../../src/core/io/config/run-file.ts';
+import { systemKind } from '../../src/core/io/platform/system.ts';
+import { RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const OMNIKV = [process.execPath, RUN_JS];
 const WAIT = { timeout: 60_000, interval: 20 };

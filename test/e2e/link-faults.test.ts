@@ -5,8 +5,8 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { parseLinksFile } from '../../src/core/io/config/links-file.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { parseLinksFile } from '../../src/core/io/config/links-file.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 interface NodeJson {
   readonly pid: number;

@@ -16,11 +16,11 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { connect } from '../../src/core/entry-points/api/index.js';
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { DamagedHosts, HOSTS } from '../support/damaged-hosts.js';
-import { sweep } from '../support/sweep.js';
-import { pace, until } from '../support/until.js';
+import { connect } from '../../src/core/entry-points/api/index.ts';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { DamagedHosts, HOSTS } from '../support/damaged-hosts.ts';
+import { sweep } from '../support/sweep.ts';
+import { pace, until } from '../support/until.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 

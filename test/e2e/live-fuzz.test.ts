@@ -11,15 +11,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.js';
-import { decodeClientRequests } from '../../src/core/logic/wire/client-request-codec.js';
-import { ByteEditor } from '../fuzz/byte-editor.js';
-import { createCorpus, type Sample } from '../fuzz/corpus.js';
-import { seal } from '../fuzz/frame-damage.js';
-import { mutate, noise } from '../fuzz/mutant.js';
-import { ServerCluster, type ServerProcess } from '../support/server-process.js';
-import type { Client } from '../support/handle.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.ts';
+import { decodeClientRequests } from '../../src/core/logic/wire/client-request-codec.ts';
+import { ByteEditor } from '../fuzz/byte-editor.ts';
+import { createCorpus, type Sample } from '../fuzz/corpus.ts';
+import { seal } from '../fuzz/frame-damage.ts';
+import { mutate, noise } from '../fuzz/mutant.ts';
+import { ServerCluster, type ServerProcess } from '../support/server-process.ts';
+import type { Client } from '../support/handle.ts';
 
 const CONNECTIONS = 400;
 const AT_ONCE = 8;

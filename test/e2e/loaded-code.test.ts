@@ -3,7 +3,7 @@
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 const programOf = (load: string, rest: string) => `
 import { statSync } from 'node:fs';

@@ -6,13 +6,13 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/entry-points/api/index.js';
-import { sendSignal } from '../../src/cli/job/job-processes.js';
-import { machine } from '../../src/core/io/platform/machine.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { codeBlocks } from '../support/console-examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { connect, type Kv } from '../../src/core/entry-points/api/index.ts';
+import { sendSignal } from '../../src/cli/job/job-processes.ts';
+import { machine } from '../../src/core/io/platform/machine.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { codeBlocks } from '../support/console-examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const HAS_SCRIPT = spawnSync('script', ['--version']).status === 0;
 /** Records its pid in the file that its argument names, and ignores every signal that it can. */

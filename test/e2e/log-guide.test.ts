@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { MAX_UNDECIDED_BYTES } from '../../src/core/base/limits.js';
-import { readRoot, ROOT } from '../style/sources.js';
-import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
-import { sweep } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { MAX_UNDECIDED_BYTES } from '../../src/core/base/limits.ts';
+import { readRoot, ROOT } from '../style/sources.ts';
+import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.ts';
+import { sweep } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
 
 /** The first snapshot has 10,000 orders, which makes 10 MB or 100 MB. */
 const DETAILS = 'x'.repeat(sweep({ part: 1_000, whole: 10_000 }));

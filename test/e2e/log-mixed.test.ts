@@ -3,11 +3,11 @@
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
-import * as current from '../../src/core/index.js';
-import type { Library } from '../entry-points/library/fault-run.js';
-import { Network, THREE } from '../entry-points/library/network.js';
-import { collectWarnings, type Sent } from '../entry-points/library/programs.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
+import * as current from '../../src/core/index.ts';
+import type { Library } from '../entry-points/library/fault-run.ts';
+import { Network, THREE } from '../entry-points/library/network.ts';
+import { collectWarnings, type Sent } from '../entry-points/library/programs.ts';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
 
 const warnings = collectWarnings();
 const codec = current.jsonCodec();

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { it, onTestFinished } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { jestProgram } from '../support/jest.js';
+import { ROOT } from '../style/sources.ts';
+import { jestProgram } from '../support/jest.ts';
 
 const TESTS = `
 const { bytesCodec, MemoryStorage, OmniPaxosConfig, PersistentStorage, withStopSigns } =

@@ -6,8 +6,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import * as current from '../../src/core/index.js';
-import { silentLogger as logger } from '../../src/core/io/platform/node/file-logger.js';
-import type { AnyMachine } from '../../src/core/logic/machine/machine.js';
-import { bankWith } from '../runtime/replica/verification-scenarios.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
-import { until } from '../support/until.js';
+import * as current from '../../src/core/index.ts';
+import { silentLogger as logger } from '../../src/core/io/platform/node/file-logger.ts';
+import type { AnyMachine } from '../../src/core/logic/machine/machine.ts';
+import { bankWith } from '../runtime/replica/verification-scenarios.ts';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { until } from '../support/until.ts';
 
 type Library = typeof current;
 type Node = current.ReplicatedNode<object, unknown, unknown>;

@@ -4,8 +4,8 @@
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { spawnSync } from 'node:child_process';
-import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

@@ -8,12 +8,12 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findCluster } from '../../src/core/management/cluster/index.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
-import { connectToCluster, type Client } from '../support/handle.js';
+import { findCluster } from '../../src/core/management/cluster/index.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
+import { connectToCluster, type Client } from '../support/handle.ts';
 
 const WRITERS = 4;
 const READS = 500;

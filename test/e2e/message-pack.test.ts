@@ -7,8 +7,8 @@ import {
   checkTransport,
   routesOf,
   type Transport,
-} from '../entry-points/library/transports.js';
-import { requireInstalled } from '../support/jest.js';
+} from '../entry-points/library/transports.ts';
+import { requireInstalled } from '../support/jest.ts';
 
 function transportOf(name: string): Transport {
   const { encode, decode } = requireInstalled(name);

@@ -5,10 +5,10 @@
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/entry-points/api/index.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { connect, type Kv } from '../../src/core/entry-points/api/index.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const TIMEOUT_MS = 600_000;
 /** The client renews no lock with this TTL during the test. */

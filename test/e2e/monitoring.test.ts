@@ -18,10 +18,10 @@ import { text as readAll } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Redis } from 'ioredis';
 
-import { flagsFor } from '../../src/core/io/platform/memory/start-flags.js';
-import { ROOT } from '../style/sources.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { flagsFor } from '../../src/core/io/platform/memory/start-flags.ts';
+import { ROOT } from '../style/sources.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 const deployed = (name: string): string => join(ROOT, 'deploy', name);

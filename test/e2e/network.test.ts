@@ -12,15 +12,15 @@ import {
 import { createServer } from 'node:net';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { bytesOfHex } from '../../src/core/base/bytes.js';
-import { ensureNodeCredentials, readCredentials } from '../../src/core/io/certificates/index.js';
-import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
-import { tcpEndpoint } from '../../src/core/base/endpoint.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { TlsWorld } from '../io/transport/tls-fixtures.js';
+import { freePorts } from '../../bench/ports.ts';
+import { bytesOfHex } from '../../src/core/base/bytes.ts';
+import { ensureNodeCredentials, readCredentials } from '../../src/core/io/certificates/index.ts';
+import { ClusterLayout } from '../../src/core/io/config/cluster-layout.ts';
+import { tcpEndpoint } from '../../src/core/base/endpoint.ts';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { TlsWorld } from '../io/transport/tls-fixtures.ts';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.43';

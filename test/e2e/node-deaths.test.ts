@@ -12,11 +12,11 @@ import {
 } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { MAX_NODE_LOG_BYTES } from '../../src/core/base/limits.js';
-import { connect } from '../../src/core/entry-points/api/index.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { MAX_NODE_LOG_BYTES } from '../../src/core/base/limits.ts';
+import { connect } from '../../src/core/entry-points/api/index.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster('lab');
 afterAll(async () => await cluster.dispose());

@@ -4,13 +4,13 @@ import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { untilArchiver } from '../support/kept-backup.js';
-import { printedIn } from '../support/printed-command.js';
-import { clusterIdOf } from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { untilArchiver } from '../support/kept-backup.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { clusterIdOf } from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 function newCluster(): TempCluster {
   const cluster = new TempCluster('c');

@@ -7,8 +7,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { removeDirectoryInUse } from '../support/remove-directory.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { removeDirectoryInUse } from '../support/remove-directory.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const NO_LINUX = fileURLToPath(new URL('../support/no-linux.cjs', import.meta.url));
 

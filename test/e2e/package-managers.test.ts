@@ -14,10 +14,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { guardNewCluster } from '../../src/cli/base/publish-guard.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import { packCopy, runAsUser } from '../support/installed-omnikv.js';
+import { freePorts } from '../../bench/ports.ts';
+import { guardNewCluster } from '../../src/cli/base/publish-guard.ts';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { packCopy, runAsUser } from '../support/installed-omnikv.ts';
 
 const INSTALL_TIMEOUT_MS = 600_000;
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-managers-'));

@@ -24,8 +24,8 @@ import {
   installInProject,
   packCopy,
   runAsUser,
-} from '../support/installed-omnikv.js';
-import { jestProgram } from '../support/jest.js';
+} from '../support/installed-omnikv.ts';
+import { jestProgram } from '../support/jest.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** Packing builds everything, which takes minutes on a busy machine. */

@@ -12,13 +12,13 @@ import { gzipSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
-import type { KeyPage } from '../../src/core/services/dashboard/key-listing.js';
-import type { Lab } from '../support/lab-status.js';
-import { MARKUP } from '../support/made-up-keys.js';
-import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.js';
-import { PageServer } from '../support/page-server.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
+import type { KeyPage } from '../../src/core/services/dashboard/key-listing.ts';
+import type { Lab } from '../support/lab-status.ts';
+import { MARKUP } from '../support/made-up-keys.ts';
+import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.ts';
+import { PageServer } from '../support/page-server.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 
 const KEPT = process.env.OMNIKV_SCREENSHOTS;
 const WELL: Lab = { nodes: 5, leader: 1, configurationId: 1 };

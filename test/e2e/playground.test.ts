@@ -8,13 +8,13 @@ import { execa } from 'execa';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
-import { SCENES } from '../../src/playground/model/scenes.js';
-import { applyEdits } from '../bugbank/mutant-plugin.js';
-import { MUTANTS } from '../bugbank/mutants.js';
-import { cliEnvironment } from '../support/cli.js';
-import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
-import { until } from '../support/until.js';
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
+import { SCENES } from '../../src/playground/model/scenes.ts';
+import { applyEdits } from '../bugbank/mutant-plugin.ts';
+import { MUTANTS } from '../bugbank/mutants.ts';
+import { cliEnvironment } from '../support/cli.ts';
+import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.ts';
+import { until } from '../support/until.ts';
 
 const PACKING_TIMEOUT_MS = 600_000;
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-playground-'));

@@ -14,12 +14,12 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { attempt } from '../../src/core/base/errors.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import { RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { attempt } from '../../src/core/base/errors.ts';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 it('finds both again for its gateway and for a join, and keeps serving if it cannot', async () => {
   const cluster = new TempCluster();

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const SIZES = 'flexible_quorum = { read_quorum_size = 3, write_quorum_size = 1 }';
 let cluster: TempCluster;

@@ -4,11 +4,11 @@ import { chmodSync, statSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { cliEnvironment } from '../support/cli.js';
-import { OMNIKV } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { cliEnvironment } from '../support/cli.ts';
+import { OMNIKV } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 

@@ -16,11 +16,11 @@ import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { createAuthority, issueServerCertificate } from '../../src/core/io/certificates/index.js';
-import { RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { createAuthority, issueServerCertificate } from '../../src/core/io/certificates/index.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const host = '127.0.0.1';
 const environment = { OMNIKV_REDIS_PASSWORD: 'secret' };

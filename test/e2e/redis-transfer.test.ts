@@ -5,14 +5,14 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 import {
   firstDifference,
   SAMPLE_KEY_COUNT,
   sampleCommands,
   type DumpedKey,
-} from '../tools/redis-transfer/sample-data.js';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
+} from '../tools/redis-transfer/sample-data.ts';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
 
 const HAS_OPENSSL = spawnSync('openssl', ['version']).status === 0;
 const PASSWORD = 'p@ss/wörd';

@@ -19,11 +19,11 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { readRoot } from '../style/sources.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until, untilListening } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { readRoot } from '../style/sources.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until, untilListening } from '../support/until.ts';
 
 interface Gateway {
   readonly state: string;

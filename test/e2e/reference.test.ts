@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 it('every public symbol is explained, with every type in its signature', () => {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-reference-'));

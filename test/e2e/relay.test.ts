@@ -6,10 +6,10 @@
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TempCluster } from '../support/temp-cluster.js';
-import { during, untilListening } from '../support/until.js';
-import { endpointsOf } from '../support/endpoints.js';
-import { openHandle, type Client } from '../support/handle.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { during, untilListening } from '../support/until.ts';
+import { endpointsOf } from '../support/endpoints.ts';
+import { openHandle, type Client } from '../support/handle.ts';
 
 const cluster = new TempCluster();
 const clients: Client[] = [];

@@ -5,19 +5,19 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
-import { connect } from '../../src/core/entry-points/api/connect.js';
-import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.js';
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.js';
-import { printedIn } from '../support/printed-command.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.ts';
+import { connect } from '../../src/core/entry-points/api/connect.ts';
+import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.ts';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.ts';
+import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
+import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.45';

@@ -2,10 +2,10 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { isRemoved } from '../../src/core/logic/kv/model/access.js';
-import { findCluster, manage } from '../../src/core/management/cluster/index.js';
-import { TwoHosts } from '../support/two-hosts.js';
-import { until } from '../support/until.js';
+import { isRemoved } from '../../src/core/logic/kv/model/access.ts';
+import { findCluster, manage } from '../../src/core/management/cluster/index.ts';
+import { TwoHosts } from '../support/two-hosts.ts';
+import { until } from '../support/until.ts';
 
 it.each([2, 3])(
   'reaches the cluster from a stopped host whose node %i was removed',

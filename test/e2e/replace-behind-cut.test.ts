@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 it('replaces a node that died behind a cut, and does not take it for an older release (M6)', async () => {
   const cluster = new TempCluster('c');

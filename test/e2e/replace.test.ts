@@ -4,13 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { commandLine } from '../../src/core/base/text.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { holdAt } from '../support/held-command.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { firstDifference } from '../tools/redis-transfer/sample-data.js';
-import { SourceRedis } from '../tools/redis-transfer/source-redis.js';
+import { commandLine } from '../../src/core/base/text.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { holdAt } from '../support/held-command.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { firstDifference } from '../tools/redis-transfer/sample-data.ts';
+import { SourceRedis } from '../tools/redis-transfer/source-redis.ts';
 
 const REPLACE = ['--replace', '--yes'];
 

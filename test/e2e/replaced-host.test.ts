@@ -3,12 +3,12 @@
 import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { changeMembers } from '../../src/core/management/admin/index.js';
-import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.js';
-import { filledIn, printedIn } from '../support/printed-command.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { changeMembers } from '../../src/core/management/admin/index.ts';
+import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.ts';
+import { filledIn, printedIn } from '../support/printed-command.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 const [DB1, DB3] = [

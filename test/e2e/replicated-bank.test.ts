@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { TypedProgram } from '../support/typed-program.js';
+import { ROOT } from '../style/sources.ts';
+import { TypedProgram } from '../support/typed-program.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-bank-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -4,9 +4,9 @@ import { cpSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { advised, paste } from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { advised, paste } from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const OLD_HOST = fileURLToPath(new URL('../compat/releases/da5c3d9a/hosts/db1', import.meta.url));
 

@@ -14,10 +14,10 @@ import {
 } from 'node:fs';
 import { afterAll, expect, it, vi } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { advised, clusterIdOf, paste, rescueUntil } from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { advised, clusterIdOf, paste, rescueUntil } from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const [cluster, safe] = [new TempCluster(), new TempCluster()];
 const [archive, keyFile, backup] = [safe.path('archive'), safe.path('key'), safe.path('backup')];

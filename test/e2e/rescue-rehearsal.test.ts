@@ -4,12 +4,12 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { readSavedAuthority } from '../../src/core/tools/backup/index.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { envelopeOf } from '../support/cli.js';
-import { advised, clusterIdOf, paste, rescueQuickly } from '../support/rescue-hosts.js';
-import { RotationDrill } from '../support/rotation-drill.js';
-import { until } from '../support/until.js';
+import { readSavedAuthority } from '../../src/core/tools/backup/index.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { envelopeOf } from '../support/cli.ts';
+import { advised, clusterIdOf, paste, rescueQuickly } from '../support/rescue-hosts.ts';
+import { RotationDrill } from '../support/rotation-drill.ts';
+import { until } from '../support/until.ts';
 
 vi.setConfig({ testTimeout: 400_000 });
 

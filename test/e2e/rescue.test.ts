@@ -6,13 +6,13 @@
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { afterAll, expect, it, vi } from 'vitest';
 
-import { findCluster, manage } from '../../src/core/management/cluster/index.js';
-import { MemberWatch } from '../../src/core/tools/rescue/member-watch.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { clusterIdOf, rescueQuickly, startHosts } from '../support/rescue-hosts.js';
-import { filesWith } from '../support/search-files.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { findCluster, manage } from '../../src/core/management/cluster/index.ts';
+import { MemberWatch } from '../../src/core/tools/rescue/member-watch.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { clusterIdOf, rescueQuickly, startHosts } from '../support/rescue-hosts.ts';
+import { filesWith } from '../support/search-files.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
 const [safe, empty] = [new TempCluster(), new TempCluster('', { process: 'own' })];

@@ -4,12 +4,12 @@ import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import type { CliResult } from '../support/cli.js';
-import { filledIn, printedIn } from '../support/printed-command.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { wallClockMs } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import type { CliResult } from '../support/cli.ts';
+import { filledIn, printedIn } from '../support/printed-command.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { wallClockMs } from '../support/until.ts';
 
 const cluster = new TempCluster();
 const OLD = ['--dir', 'old one'];

@@ -3,19 +3,19 @@
 import { cpSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
+import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
 import {
   createKey,
   issueCertificate,
   parseCredentials,
   readSavedAuthority,
-} from '../../src/core/io/certificates/index.js';
-import { realScheduler } from '../../src/core/io/platform/node/real-time.js';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
-import { callNode } from '../../src/core/io/transport/port/node-service.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { rotate, TwoHosts } from '../support/two-hosts.js';
-import { until } from '../support/until.js';
+} from '../../src/core/io/certificates/index.ts';
+import { realScheduler } from '../../src/core/io/platform/node/real-time.ts';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
+import { callNode } from '../../src/core/io/transport/port/node-service.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { rotate, TwoHosts } from '../support/two-hosts.ts';
+import { until } from '../support/until.ts';
 
 const HOST = '127.0.0.142';
 

@@ -6,13 +6,13 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { ROOT } from '../style/sources.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.ts';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { ROOT } from '../style/sources.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.85';

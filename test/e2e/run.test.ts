@@ -14,10 +14,10 @@ import {
 } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { commandLine } from '../../src/core/base/text.js';
-import { OMNIKV, RunProcess, type RunOptions } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { commandLine } from '../../src/core/base/text.ts';
+import { OMNIKV, RunProcess, type RunOptions } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const isRoot = process.getuid?.() === 0;
 

@@ -5,10 +5,10 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
 
 const cluster = new TempCluster();
 let fileCount = 0;

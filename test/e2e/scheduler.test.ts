@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import type { NodeStatus } from '../../src/core/index.js';
-import { TypedProgram } from '../support/typed-program.js';
-import { until } from '../support/until.js';
+import type { NodeStatus } from '../../src/core/index.ts';
+import { TypedProgram } from '../support/typed-program.ts';
+import { until } from '../support/until.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-scheduler-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

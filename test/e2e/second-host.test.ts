@@ -2,8 +2,8 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 it("join names an address that a member has, and recover says that it starts only its host's nodes", async () => {
   const [first, wrong, second] = [new TempCluster(), new TempCluster(), new TempCluster()];

@@ -8,10 +8,10 @@ import { Redis } from 'ioredis';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { MARKUP } from '../support/made-up-keys.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { MARKUP } from '../support/made-up-keys.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 const BINARY = Buffer.from([0xff, 0, 1]);

@@ -2,8 +2,8 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { RUN_JS, cliEnvironment } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 beforeAll(async () => {

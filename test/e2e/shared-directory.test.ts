@@ -8,11 +8,11 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.js';
-import { addForeignFiles, SIMILAR_NAMES, UNNEEDED_NAMES } from '../support/foreign-files.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.ts';
+import { addForeignFiles, SIMILAR_NAMES, UNNEEDED_NAMES } from '../support/foreign-files.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 // Each test runs dozens of commands.
 vi.setConfig({ testTimeout: 600_000 });

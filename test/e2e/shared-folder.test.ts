@@ -4,9 +4,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { systemKind } from '../../src/core/io/platform/system.js';
-import { envelopeOf } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { systemKind } from '../../src/core/io/platform/system.ts';
+import { envelopeOf } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 let cluster: TempCluster;
 

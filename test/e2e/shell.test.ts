@@ -5,9 +5,9 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

@@ -4,9 +4,9 @@
  */
 
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { withoutProgress } from '../support/cli.js';
-import { MuteSocket } from '../support/mute-socket.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { withoutProgress } from '../support/cli.ts';
+import { MuteSocket } from '../support/mute-socket.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());

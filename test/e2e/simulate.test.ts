@@ -1,8 +1,8 @@
 /** `omnikv simulate` as users run it, with its own processes and threads. */
 
 import { describe, expect, it } from 'vitest';
-import { envelopeOf, runCli } from '../support/cli.js';
-import { sweep } from '../support/sweep.js';
+import { envelopeOf, runCli } from '../support/cli.ts';
+import { sweep } from '../support/sweep.ts';
 
 const SEEDS = sweep({ part: 2, whole: 4 });
 

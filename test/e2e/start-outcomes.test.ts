@@ -16,13 +16,13 @@ import { createConnection } from 'node:net';
 import { basename } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { GUARD_FILE } from '../../src/core/io/platform/ports/index.js';
-import { cliEnvironment, RUN_JS, type CliResult } from '../support/cli.js';
-import { filledIn, printedIn } from '../support/printed-command.js';
-import { removeDirectoryInUse } from '../support/remove-directory.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { GUARD_FILE } from '../../src/core/io/platform/ports/index.ts';
+import { cliEnvironment, RUN_JS, type CliResult } from '../support/cli.ts';
+import { filledIn, printedIn } from '../support/printed-command.ts';
+import { removeDirectoryInUse } from '../support/remove-directory.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 async function started(nodeCount: number, ...flags: string[]): Promise<TempCluster> {
   const cluster = new TempCluster('c');

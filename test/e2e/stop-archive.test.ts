@@ -3,10 +3,10 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 
-import { checkStoppedArchive } from '../../src/cli/backup/stopped-archive.js';
-import { findArchiver, findCluster, stopNodes } from '../../src/core/management/cluster/index.js';
-import { untilArchiver } from '../support/kept-backup.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { checkStoppedArchive } from '../../src/cli/backup/stopped-archive.ts';
+import { findArchiver, findCluster, stopNodes } from '../../src/core/management/cluster/index.ts';
+import { untilArchiver } from '../support/kept-backup.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster('c');
 const archive = cluster.path('../archive');

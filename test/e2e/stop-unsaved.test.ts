@@ -12,10 +12,10 @@ import {
 } from 'node:fs';
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { connect } from '../../src/core/entry-points/api/index.js';
-import { PATIENT, PATIENT_MS } from '../support/patient-timeout.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { connect } from '../../src/core/entry-points/api/index.ts';
+import { PATIENT, PATIENT_MS } from '../support/patient-timeout.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** The value spans several pieces of a download. */
 const LARGE = 'v'.repeat(700_000);

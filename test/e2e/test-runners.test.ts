@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { jestProgram, jsdomEnvironment } from '../support/jest.js';
+import { jestProgram, jsdomEnvironment } from '../support/jest.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 

@@ -12,18 +12,18 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 
-import { parseHistory } from '../../src/core/tools/checker/index.js';
-import { discardCluster, findCluster } from '../../src/core/management/cluster/index.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
+import { parseHistory } from '../../src/core/tools/checker/index.ts';
+import { discardCluster, findCluster } from '../../src/core/management/cluster/index.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
 import {
   startCluster,
   type StartClusterOptions,
   type TestCluster,
-} from '../../src/core/entry-points/testing/index.js';
-import { cliEnvironment } from '../support/cli.js';
-import { sweep } from '../support/sweep.js';
-import { until } from '../support/until.js';
-import { connectToCluster } from '../support/handle.js';
+} from '../../src/core/entry-points/testing/index.ts';
+import { cliEnvironment } from '../support/cli.ts';
+import { sweep } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
+import { connectToCluster } from '../support/handle.ts';
 
 const UNCLOSED = fileURLToPath(new URL('../support/unclosed-cluster.js', import.meta.url));
 

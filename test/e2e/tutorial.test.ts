@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { codeBlocks } from '../support/console-examples.js';
-import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.js';
-import { sweep } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { ROOT } from '../style/sources.ts';
+import { codeBlocks } from '../support/console-examples.ts';
+import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.ts';
+import { sweep } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
 
 const PAGE = 'docs/start/tutorial.md';
 const PIDS = [1, 2, 3];

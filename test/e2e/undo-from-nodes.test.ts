@@ -6,18 +6,18 @@ import { stripVTControlCharacters } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { holdAt, killedAt } from '../support/held-command.js';
-import { printedIn } from '../support/printed-command.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { holdAt, killedAt } from '../support/held-command.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 import {
   keepFlushesFor,
   loseLeadersDisk,
   onTerminal,
   snapshotsOf,
   takeSnapshots,
-} from '../support/undo-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+} from '../support/undo-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 let cluster: TempCluster;
 let redis: Redis;

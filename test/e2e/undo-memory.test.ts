@@ -3,8 +3,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const MiB = 1_024 * 1_024;
 const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;

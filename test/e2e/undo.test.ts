@@ -4,15 +4,15 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { commandLine } from '../../src/core/base/text.js';
-import { openCatalog } from '../../src/core/tools/archive/index.js';
-import { storePointer } from '../../src/core/tools/archive/successor-places.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { patiently } from '../support/patient-timeout.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { keepFlushesFor } from '../support/undo-cluster.js';
-import { wallClockMs } from '../support/until.js';
+import { commandLine } from '../../src/core/base/text.ts';
+import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { storePointer } from '../../src/core/tools/archive/successor-places.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { patiently } from '../support/patient-timeout.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { keepFlushesFor } from '../support/undo-cluster.ts';
+import { wallClockMs } from '../support/until.ts';
 
 const cluster = new TempCluster();
 const archive = cluster.path('archive');

@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { errorIdOf } from '../../src/core/base/errors.js';
-import { changeMembers } from '../../src/core/management/admin/index.js';
-import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.js';
-import { nodeStatus } from '../../src/core/runtime/client/index.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { errorIdOf } from '../../src/core/base/errors.ts';
+import { changeMembers } from '../../src/core/management/admin/index.ts';
+import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.ts';
+import { nodeStatus } from '../../src/core/runtime/client/index.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 it('only a leader rejects an unreserved id for good, because another node may lag (M15)', async () => {
   const cluster = new TempCluster();

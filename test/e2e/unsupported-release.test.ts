@@ -3,11 +3,11 @@
 import { mkdirSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { REJECTED_COMMIT, releasedCommand } from '../support/released-build.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { REJECTED_COMMIT, releasedCommand } from '../support/released-build.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 

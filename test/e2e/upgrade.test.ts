@@ -5,11 +5,11 @@
 
 import { spawnSync } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT } from '../style/sources.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { ROOT } from '../style/sources.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const UNAVAILABLE = 69;
 const TIMEOUT_MS = 1_200_000;

@@ -17,9 +17,9 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { removeDirectoryInUse } from '../support/remove-directory.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { removeDirectoryInUse } from '../support/remove-directory.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const SOCKETLESS = fileURLToPath(new URL('../support/socketless-disk.c', import.meta.url));
 const hasCompiler = spawnSync('cc', ['--version']).status === 0;

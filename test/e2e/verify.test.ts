@@ -4,12 +4,12 @@
 
 import { renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findCluster } from '../../src/core/management/cluster/index.js';
-import { snapshotFile } from '../../src/core/io/storage/index.js';
-import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { connectToCluster, type Client } from '../support/handle.js';
+import { findCluster } from '../../src/core/management/cluster/index.ts';
+import { snapshotFile } from '../../src/core/io/storage/index.ts';
+import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { connectToCluster, type Client } from '../support/handle.ts';
 
 const LARGE = { kind: 'bytes', value: new Uint8Array(1_000_000) } as const;
 

@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.ts';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** What nodemon, with or without ts-node, and Python's reloaders watch by default. */
 const WATCHED = /\.(?:[cm]?[jt]s|json|py)$/;

@@ -12,11 +12,11 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { CHANGING_COMMANDS, COMMAND_PLACES } from '../../src/core/base/advice/command-places.js';
-import { envelopeOf } from '../support/cli.js';
-import { untilArchiver } from '../support/kept-backup.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { CHANGING_COMMANDS, COMMAND_PLACES } from '../../src/core/base/advice/command-places.ts';
+import { envelopeOf } from '../support/cli.ts';
+import { untilArchiver } from '../support/kept-backup.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 async function started(name: string, ...flags: string[]): Promise<TempCluster> {
   const cluster = new TempCluster(name);

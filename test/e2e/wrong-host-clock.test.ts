@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
+import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const SHIFTED_CLOCK = join(import.meta.dirname, '../compat/shifted-clock.cjs');
 const cluster = new TempCluster();

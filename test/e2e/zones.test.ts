@@ -3,10 +3,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster } from '../../src/core/entry-points/testing/index.js';
-import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { startCluster } from '../../src/core/entry-points/testing/index.ts';
+import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 function newCluster(): TempCluster {
   const cluster = new TempCluster();

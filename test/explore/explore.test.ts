@@ -2,17 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Edit } from '../bugbank/mutant.js';
-import { MUTANTS } from '../bugbank/mutants.js';
-import { FOUND } from './generated/found.js';
-import { hasPassed, runJob, type Job } from './job.js';
-import { loadProtocol, PROTOCOL_FOLDER } from './model/load-protocol.js';
-import type { Scenario } from './model/scenario.js';
-import { planJobs, UsageError } from './plan.js';
-import { replay } from './replay.js';
-import { describeOutcome } from './report.js';
-import { SCENARIOS } from './scenarios.js';
-import { Search } from './search/search.js';
+import type { Edit } from '../bugbank/mutant.ts';
+import { MUTANTS } from '../bugbank/mutants.ts';
+import { FOUND } from './generated/found.ts';
+import { hasPassed, runJob, type Job } from './job.ts';
+import { loadProtocol, PROTOCOL_FOLDER } from './model/load-protocol.ts';
+import type { Scenario } from './model/scenario.ts';
+import { planJobs, UsageError } from './plan.ts';
+import { replay } from './replay.ts';
+import { describeOutcome } from './report.ts';
+import { SCENARIOS } from './scenarios.ts';
+import { Search } from './search/search.ts';
 
 const maxStates = 10_000;
 

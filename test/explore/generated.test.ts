@@ -2,15 +2,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { readRoot } from '../style/sources.js';
-import { comparisonsIn } from './generated/comparisons.js';
-import { FOUND } from './generated/found.js';
-import { GENERATED, mutantName, withGenerated } from './generated/mutants.js';
-import { SURVIVORS } from './generated/survivors.js';
-import { hasPassed, runJob } from './job.js';
-import { planJobs, UsageError } from './plan.js';
-import { SCENARIOS } from './scenarios.js';
-import { Search } from './search/search.js';
+import { readRoot } from '../style/sources.ts';
+import { comparisonsIn } from './generated/comparisons.ts';
+import { FOUND } from './generated/found.ts';
+import { GENERATED, mutantName, withGenerated } from './generated/mutants.ts';
+import { SURVIVORS } from './generated/survivors.ts';
+import { hasPassed, runJob } from './job.ts';
+import { planJobs, UsageError } from './plan.ts';
+import { SCENARIOS } from './scenarios.ts';
+import { Search } from './search/search.ts';
 
 const maxStates = 10_000;
 const EXPOSING = [...new Set(Object.values(FOUND).flatMap((byChange) => Object.values(byChange)))];

@@ -1,11 +1,11 @@
 /** One search of one scenario, on the source or on a mutant, with the replay of what it finds. */
 
-import type { Mutant } from '../bugbank/mutant.js';
-import { withGenerated } from './generated/mutants.js';
-import { loadProtocol, type Protocol } from './model/load-protocol.js';
-import type { Scenario } from './model/scenario.js';
-import { replay } from './replay.js';
-import { Search, type Counts, type SearchOptions } from './search/search.js';
+import type { Mutant } from '../bugbank/mutant.ts';
+import { withGenerated } from './generated/mutants.ts';
+import { loadProtocol, type Protocol } from './model/load-protocol.ts';
+import type { Scenario } from './model/scenario.ts';
+import { replay } from './replay.ts';
+import { Search, type Counts, type SearchOptions } from './search/search.ts';
 
 export interface Job {
   readonly name: string;

@@ -1,11 +1,11 @@
 /** Chooses the searches of `npm run explore`. */
 
-import { MUTANTS } from '../bugbank/mutants.js';
-import { FOUND } from './generated/found.js';
-import { GENERATED, mutantName } from './generated/mutants.js';
-import type { Job } from './job.js';
-import { TIERS } from './model/scenario.js';
-import { SCENARIOS, type ScenarioName } from './scenarios.js';
+import { MUTANTS } from '../bugbank/mutants.ts';
+import { FOUND } from './generated/found.ts';
+import { GENERATED, mutantName } from './generated/mutants.ts';
+import type { Job } from './job.ts';
+import { TIERS } from './model/scenario.ts';
+import { SCENARIOS, type ScenarioName } from './scenarios.ts';
 
 export interface Choice {
   /** Selects the scenarios of this tier and the smaller ones, with their mutants. */

@@ -5,14 +5,14 @@
  * messages that these instances have sent. A finding that it confirms is therefore real.
  */
 
-import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.js';
-import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.js';
-import { formatLog, type Input } from './model/inputs.js';
-import { checkCluster, mostDecided, Violation } from './model/invariants.js';
-import { recover } from './model/recovery.js';
-import { firstMembership, pidsOf } from './model/scenario.js';
-import { Server, type Setup } from './model/server.js';
-import type { Finding } from './search/search.js';
+import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.ts';
+import { formatLog, type Input } from './model/inputs.ts';
+import { checkCluster, mostDecided, Violation } from './model/invariants.ts';
+import { recover } from './model/recovery.ts';
+import { firstMembership, pidsOf } from './model/scenario.ts';
+import { Server, type Setup } from './model/server.ts';
+import type { Finding } from './search/search.ts';
 
 const LEGEND = [
   '# Each line is one input of one server. The line below it shows what that changes in its log.',

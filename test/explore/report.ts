@@ -1,8 +1,8 @@
 /** The text that `npm run explore` prints. */
 
-import { hasPassed, type Job, type Outcome } from './job.js';
-import { ACTIONS, type Action } from './model/inputs.js';
-import type { Move, Scenario } from './model/scenario.js';
+import { hasPassed, type Job, type Outcome } from './job.ts';
+import { ACTIONS, type Action } from './model/inputs.ts';
+import type { Move, Scenario } from './model/scenario.ts';
 
 const NOUNS: Readonly<Record<Action, string>> = {
   lead: 'takeovers',

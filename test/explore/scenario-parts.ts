@@ -1,7 +1,7 @@
 /** The building blocks of the scenarios. */
 
-import type { NextMembers } from '../../src/core/logic/omnipaxos/reconfiguration.js';
-import type { MessageKind } from './model/scenario.js';
+import type { NextMembers } from '../../src/core/logic/omnipaxos/reconfiguration.ts';
+import type { MessageKind } from './model/scenario.ts';
 
 export const HEARTBEATS: readonly MessageKind[] = ['heartbeatRequest', 'heartbeatReply'];
 export const REJECTIONS: readonly MessageKind[] = ['notAccepted', 'prepareRequest'];

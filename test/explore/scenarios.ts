@@ -5,9 +5,9 @@
  * small scenario rather than widening one that exists.
  */
 
-import type { Scenario } from './model/scenario.js';
-import { FOUNDING, HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
-import { SMALL_SCENARIOS } from './small-scenarios.js';
+import type { Scenario } from './model/scenario.ts';
+import { FOUNDING, HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.ts';
+import { SMALL_SCENARIOS } from './small-scenarios.ts';
 
 export const SCENARIOS = {
   ...SMALL_SCENARIOS,

@@ -3,8 +3,8 @@
  * logs or ballots already differ and the messages that were not delivered can still arrive.
  */
 
-import type { MessageKind, Move, Scenario } from './model/scenario.js';
-import { HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.js';
+import type { MessageKind, Move, Scenario } from './model/scenario.ts';
+import { HEARTBEATS, HINTS, REJECTIONS, to, TRANSFERS, USUAL } from './scenario-parts.ts';
 
 const SMALL = { ...USUAL, tier: 'quick', may: {} } as const;
 const NO_TRANSFERS = [...HINTS, ...TRANSFERS];

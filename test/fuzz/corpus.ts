@@ -7,12 +7,12 @@ import {
   MAX_HANDSHAKE_BYTES,
   MAX_PEER_FRAME_BYTES,
   MAX_PSK_FRAME_BYTES,
-} from '../../src/core/base/limits.js';
-import { protocolError } from '../../src/core/base/codec/decoded.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
-import type { MessageCodec } from '../../src/core/io/certificates/index.js';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
-import type { Decoded } from '../../src/core/logic/wire/index.js';
+} from '../../src/core/base/limits.ts';
+import { protocolError } from '../../src/core/base/codec/decoded.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import type { MessageCodec } from '../../src/core/io/certificates/index.ts';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
+import type { Decoded } from '../../src/core/logic/wire/index.ts';
 import {
   decodeClientRequest,
   decodeCommand,
@@ -29,18 +29,18 @@ import {
   encodeRelay,
   encodeServerReply,
   FRAME_KIND,
-} from '../../src/core/logic/wire/index.js';
+} from '../../src/core/logic/wire/index.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../src/core/logic/wire/announcement-codec.js';
-import { decodeLoginClaim, encodeLoginClaim } from '../../src/core/logic/wire/login-claim-codec.js';
-import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/logic/wire/zone-codec.js';
-import { announcement } from '../logic/wire/access-arbitraries.js';
-import * as arbitrary from '../logic/wire/arbitraries.js';
-import { bodyOf } from '../logic/wire/frames.js';
-import { fieldsOf, type Field } from './field-spans.js';
-import { PORT_MESSAGES } from './port-services.js';
+} from '../../src/core/logic/wire/announcement-codec.ts';
+import { decodeLoginClaim, encodeLoginClaim } from '../../src/core/logic/wire/login-claim-codec.ts';
+import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/logic/wire/zone-codec.ts';
+import { announcement } from '../logic/wire/access-arbitraries.ts';
+import * as arbitrary from '../logic/wire/arbitraries.ts';
+import { bodyOf } from '../logic/wire/frames.ts';
+import { fieldsOf, type Field } from './field-spans.ts';
+import { PORT_MESSAGES } from './port-services.ts';
 
 const SAMPLES = 250;
 /** The port has many codecs, with few fields each. */

@@ -7,9 +7,9 @@
 
 import { expect, it } from 'vitest';
 
-import { sourceFiles } from '../style/sources.js';
-import { sweep } from '../support/sweep.js';
-import { fuzzFrames } from './fuzz-frames.js';
+import { sourceFiles } from '../style/sources.ts';
+import { sweep } from '../support/sweep.ts';
+import { fuzzFrames } from './fuzz-frames.ts';
 
 const FRAMES = Number(process.env.OMNIKV_FUZZ_FRAMES ?? sweep({ part: 30_000, whole: 1_000_000 }));
 /** This many frames reach every check of every decoder. */

@@ -5,8 +5,8 @@
  * covered without a second description, which could be wrong or outdated.
  */
 
-import { ByteReader } from '../../src/core/base/codec/byte-reader.js';
-import type { Decoded } from '../../src/core/logic/wire/index.js';
+import { ByteReader } from '../../src/core/base/codec/byte-reader.ts';
+import type { Decoded } from '../../src/core/logic/wire/index.ts';
 
 export type FieldKind = 'u8' | 'uint' | 'fixed' | 'text';
 

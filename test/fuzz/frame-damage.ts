@@ -3,8 +3,8 @@
  * damaged frame.
  */
 
-import type { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { crc32OfRange } from '../../src/core/logic/wire/index.js';
+import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { crc32OfRange } from '../../src/core/logic/wire/index.ts';
 
 const HEADER_BYTES = 12;
 const TRAILER_BYTES = 4;

@@ -6,13 +6,13 @@
  * is untested.
  */
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import type { Decoded, FrameResult } from '../../src/core/logic/wire/index.js';
-import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/logic/wire/index.js';
-import { ByteEditor } from './byte-editor.js';
-import { createCorpus, type Codec, type Sample } from './corpus.js';
-import { damageFrame, seal } from './frame-damage.js';
-import { mutate, noise } from './mutant.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { Decoded, FrameResult } from '../../src/core/logic/wire/index.ts';
+import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/logic/wire/index.ts';
+import { ByteEditor } from './byte-editor.ts';
+import { createCorpus, type Codec, type Sample } from './corpus.ts';
+import { damageFrame, seal } from './frame-damage.ts';
+import { mutate, noise } from './mutant.ts';
 
 const MAX_MUTANT_BYTES = 16 * 1024;
 const MAX_NOISE_BYTES = 300;

@@ -4,10 +4,10 @@
  * blind mutations.
  */
 
-import type { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import type { ByteEditor } from './byte-editor.js';
-import type { Sample } from './corpus.js';
-import type { Field, FieldKind } from './field-spans.js';
+import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { ByteEditor } from './byte-editor.ts';
+import type { Sample } from './corpus.ts';
+import type { Field, FieldKind } from './field-spans.ts';
 
 /** Little-endian base 128, as the wire has it. */
 function uintBytes(value: number): Uint8Array {

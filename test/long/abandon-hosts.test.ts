@@ -9,11 +9,11 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
-import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { OMNIKV } from '../support/run-process.js';
-import { until } from '../support/until.js';
+import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.ts';
+import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { OMNIKV } from '../support/run-process.ts';
+import { until } from '../support/until.ts';
 
 const WAIT_MS = 180_000;
 

@@ -2,8 +2,8 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { rotate, TwoHosts } from '../support/two-hosts.js';
-import { until } from '../support/until.js';
+import { rotate, TwoHosts } from '../support/two-hosts.ts';
+import { until } from '../support/until.ts';
 
 it('both halves warn once they reach each other, also after a rotation and a restart', async () => {
   const hosts = new TwoHosts();

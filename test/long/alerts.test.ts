@@ -25,16 +25,16 @@ import {
   onTestFinished,
 } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
-import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.js';
-import { DamagedHosts } from '../support/damaged-hosts.js';
-import { OMNIKV, RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.ts';
+import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.ts';
+import { DamagedHosts } from '../support/damaged-hosts.ts';
+import { OMNIKV, RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 /** queue-alerts.test.ts has the faults of these, some of which take ten minutes. */
 const tested = new Set([

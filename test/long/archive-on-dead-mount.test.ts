@@ -4,9 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { printedIn } from '../support/printed-command.js';
-import { advised, paste } from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { printedIn } from '../support/printed-command.ts';
+import { advised, paste } from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const canMount = process.getuid?.() === 0 && existsSync('/dev/fuse');
 

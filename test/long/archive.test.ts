@@ -11,10 +11,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 /** `npm run test:release` installs the libraries in that package, which has no types here. */
 const { Queue, Worker } = createRequire(join(import.meta.dirname, '../redis-clients/'))('bullmq');

@@ -8,17 +8,17 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { readSavedAuthority } from '../../src/core/io/certificates/index.js';
-import { openCatalog } from '../../src/core/tools/archive/index.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { cliEnvironment, envelopeOf, RUN_JS } from '../support/cli.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.js';
-import { RotationDrill, trustOf } from '../support/rotation-drill.js';
-import { RunProcess } from '../support/run-process.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { readSavedAuthority } from '../../src/core/io/certificates/index.ts';
+import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { cliEnvironment, envelopeOf, RUN_JS } from '../support/cli.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { RotationDrill, trustOf } from '../support/rotation-drill.ts';
+import { RunProcess } from '../support/run-process.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 const SWITCH = ['switch', '--yes'];
 

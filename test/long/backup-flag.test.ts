@@ -4,20 +4,20 @@ import { rmSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import type { NodeStatus } from '../../src/core/logic/wire/node-status.js';
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.js';
-import { openCatalog } from '../../src/core/tools/archive/index.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { cliEnvironment } from '../support/cli.js';
-import { lacksHosts } from '../support/hosts.js';
-import { backupIn, untilArchiver } from '../support/kept-backup.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { clusterIdOf } from '../support/rescue-hosts.js';
-import { OMNIKV, RunProcess } from '../support/run-process.js';
-import { useS3Endpoint } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import type { NodeStatus } from '../../src/core/logic/wire/node-status.ts';
+import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
+import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { cliEnvironment } from '../support/cli.ts';
+import { lacksHosts } from '../support/hosts.ts';
+import { backupIn, untilArchiver } from '../support/kept-backup.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { clusterIdOf } from '../support/rescue-hosts.ts';
+import { OMNIKV, RunProcess } from '../support/run-process.ts';
+import { useS3Endpoint } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const PLACE = 's3://acme-backups/shop';
 

@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { loaderOf } from '../bugbank/loader.js';
-import { MACHINE_EFFECT_MUTANTS, NEEDS_RELEASES } from '../bugbank/mutants/machine-effects.js';
-import { NEEDS_OLDER_CODE, OUTCOME_MUTANTS } from '../bugbank/mutants/outcomes.js';
-import type * as OlderCode from '../tools/simulator/older-code.js';
-import type * as Releases from '../tools/simulator/releases.js';
+import { loaderOf } from '../bugbank/loader.ts';
+import { MACHINE_EFFECT_MUTANTS, NEEDS_RELEASES } from '../bugbank/mutants/machine-effects.ts';
+import { NEEDS_OLDER_CODE, OUTCOME_MUTANTS } from '../bugbank/mutants/outcomes.ts';
+import type * as OlderCode from '../tools/simulator/older-code.ts';
+import type * as Releases from '../tools/simulator/releases.ts';
 
 const MAX_SEEDS = 200;
 const mutants = OUTCOME_MUTANTS.filter((each) => each.unseenBySimulator === NEEDS_OLDER_CODE);

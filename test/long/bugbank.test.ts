@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { MUTANTS } from '../bugbank/mutants.js';
-import { isNoticedBySimulator } from '../bugbank/noticed-by-simulator.js';
-import { SEEDS } from '../bugbank/seeds.js';
+import { MUTANTS } from '../bugbank/mutants.ts';
+import { isNoticedBySimulator } from '../bugbank/noticed-by-simulator.ts';
+import { SEEDS } from '../bugbank/seeds.ts';
 
 const EASY = MUTANTS.filter(({ id }) => SEEDS.has(id));
 

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
-import { until } from '../support/until.js';
+import { Hosts, lacksHosts, type Host } from '../support/hosts.ts';
+import { until } from '../support/until.ts';
 
 const PORTS = ['7001', '7002', '7003'];
 const TLS = ['--tls', '--cacert', 'cert.pem'];

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/base/package-path.js';
-import { HostCluster } from '../support/host-cluster.js';
-import { lacksHosts, type Host } from '../support/hosts.js';
-import { IN_FLIGHT, lacksLibraries, PYTHON, startLists, startLoad } from '../support/job-load.js';
-import { until } from '../support/until.js';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { HostCluster } from '../support/host-cluster.ts';
+import { lacksHosts, type Host } from '../support/hosts.ts';
+import { IN_FLIGHT, lacksLibraries, PYTHON, startLists, startLoad } from '../support/job-load.ts';
+import { until } from '../support/until.ts';
 
 const APPS = packagePath('test/redis-clients/cluster');
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 /** Both sleepers ignore SIGINT. One leaves the session, and the other loses its environment. */
 const SLEEPERS = 'setsid sleep 600 >&- 2>&- & first=$!; env -i sleep 600 >&- 2>&- & echo $first $!';

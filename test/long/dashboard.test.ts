@@ -12,11 +12,11 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.js';
-import { ROOT } from '../style/sources.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
+import { ROOT } from '../style/sources.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 let cluster: TempCluster;
 let command: ChildProcess;

@@ -8,15 +8,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { readRoot } from '../style/sources.js';
-import { AlertRules } from '../support/alert-rules.js';
-import { backupIn, untilArchiver } from '../support/kept-backup.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { RunProcess } from '../support/run-process.js';
-import { S3_KEYS, useS3Endpoint } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { readRoot } from '../style/sources.ts';
+import { AlertRules } from '../support/alert-rules.ts';
+import { backupIn, untilArchiver } from '../support/kept-backup.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { S3_KEYS, useS3Endpoint } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const PAGE = readRoot('docs/operate/deploy.md');
 const PLACE = 's3://acme-backups/shop';

@@ -3,7 +3,7 @@
 import { execaNode } from 'execa';
 import { expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 it('every scenario holds to its end, and exposes its mutants', { timeout: 7_200_000 }, async () => {
   const { exitCode, stdout } = await execaNode('scripts/explore.js', ['--tier', 'wide'], {

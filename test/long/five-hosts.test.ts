@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { HostCluster, HostLoad } from '../support/host-cluster.js';
-import { lacksHosts } from '../support/hosts.js';
+import { HostCluster, HostLoad } from '../support/host-cluster.ts';
+import { lacksHosts } from '../support/hosts.ts';
 
 describe.skipIf(lacksHosts())('a cluster on five hosts', () => {
   let cluster: HostCluster;

@@ -12,7 +12,7 @@ import {
   installGlobally,
   installInProject,
   runAsUser,
-} from '../support/installed-omnikv.js';
+} from '../support/installed-omnikv.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
 
-import { fightForGuard } from '../support/guard-fight.js';
+import { fightForGuard } from '../support/guard-fight.ts';
 
 it('a data directory never has two holders', async () => {
   const directory = mkdtempSync(`${tmpdir()}/omnikv-guard-`);

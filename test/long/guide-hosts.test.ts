@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { codeBlocks } from '../support/console-examples.js';
-import { lacksHosts } from '../support/hosts.js';
-import { SiteDrill, type Typed } from '../support/site-drill.js';
+import { codeBlocks } from '../support/console-examples.ts';
+import { lacksHosts } from '../support/hosts.ts';
+import { SiteDrill, type Typed } from '../support/site-drill.ts';
 
 function exampleAt(index: number): Typed[] {
   const block = codeBlocks('docs/operate/members.md', 'text')[index];

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { cliEnvironment } from '../support/cli.js';
-import { holdAt } from '../support/held-command.js';
-import { releasedBuild } from '../support/released-build.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { CHAIN_IN_CHORD, CHORD_SIZE, sidekiqJob } from '../tools/undo/job-states.js';
+import { cliEnvironment } from '../support/cli.ts';
+import { holdAt } from '../support/held-command.ts';
+import { releasedBuild } from '../support/released-build.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { CHAIN_IN_CHORD, CHORD_SIZE, sidekiqJob } from '../tools/undo/job-states.ts';
 
 const RELEASE_0_7 = '0a76e47eb7b02af386054a9667513829b2ce677a';
 

@@ -6,8 +6,8 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { ROOT } from '../style/sources.js';
-import { cliEnvironment } from '../support/cli.js';
+import { ROOT } from '../style/sources.ts';
+import { cliEnvironment } from '../support/cli.ts';
 
 describe('the kill loop', () => {
   it('loses no acknowledged write, duplicates none, and leaves nothing behind (S2)', async () => {

@@ -7,14 +7,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { RUN_JS } from '../support/cli.js';
-import { codeBlocks } from '../support/console-examples.js';
-import { lacksHosts, type Host, type HostOptions } from '../support/hosts.js';
-import { afterRestore, IN_FLIGHT, lacksLibraries, type JobCounter } from '../support/job-load.js';
-import { advised } from '../support/rescue-hosts.js';
-import { BUCKET, startS3OnHost } from '../support/s3-server.js';
-import { clusterIdOf, commandsIn, PATIENCE_MS, SiteDrill } from '../support/site-drill.js';
-import { during, pace, until, wallClockMs } from '../support/until.js';
+import { RUN_JS } from '../support/cli.ts';
+import { codeBlocks } from '../support/console-examples.ts';
+import { lacksHosts, type Host, type HostOptions } from '../support/hosts.ts';
+import { afterRestore, IN_FLIGHT, lacksLibraries, type JobCounter } from '../support/job-load.ts';
+import { advised } from '../support/rescue-hosts.ts';
+import { BUCKET, startS3OnHost } from '../support/s3-server.ts';
+import { clusterIdOf, commandsIn, PATIENCE_MS, SiteDrill } from '../support/site-drill.ts';
+import { during, pace, until, wallClockMs } from '../support/until.ts';
 
 const ARCHIVE = `s3://${BUCKET}/shop`;
 const KEY = ['--key-file', 'backup.key'];

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { MALLOC_ENVIRONMENT } from '../../src/core/io/platform/memory/start-flags.js';
-import { ROOT } from '../style/sources.js';
-import { RunProcess } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { MALLOC_ENVIRONMENT } from '../../src/core/io/platform/memory/start-flags.ts';
+import { ROOT } from '../style/sources.ts';
+import { RunProcess } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const LIMIT_BYTES = 768 * 2 ** 20;
 const TIMEOUT_MS = 600_000;

@@ -8,14 +8,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished, vi, type TestContext } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { NarrowLink } from '../../bench/slow-link/link.js';
-import { Sites } from '../../bench/slow-link/sites.js';
-import { defineMachine, issueCredentials, replicate } from '../../src/core/index.js';
-import { ROOT } from '../style/sources.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { useS3Endpoint } from '../support/s3-server.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { NarrowLink } from '../../bench/slow-link/link.ts';
+import { Sites } from '../../bench/slow-link/sites.ts';
+import { defineMachine, issueCredentials, replicate } from '../../src/core/index.ts';
+import { ROOT } from '../style/sources.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { useS3Endpoint } from '../support/s3-server.ts';
+import { until } from '../support/until.ts';
 
 vi.setConfig({ testTimeout: 900_000 });
 

@@ -5,18 +5,18 @@
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { backoff } from '../../src/core/base/backoff.js';
-import { bytesOfHex } from '../../src/core/base/bytes.js';
-import { readCredentials } from '../../src/core/io/certificates/index.js';
-import { tcpEndpoint } from '../../src/core/base/endpoint.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import { epochMs, sleep } from '../../src/core/io/platform/node/real-time.js';
-import { Prng, seededRandom } from '../../src/core/tools/simulator/base/prng.js';
-import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { TlsWorld } from '../io/transport/tls-fixtures.js';
+import { freePorts } from '../../bench/ports.ts';
+import { backoff } from '../../src/core/base/backoff.ts';
+import { bytesOfHex } from '../../src/core/base/bytes.ts';
+import { readCredentials } from '../../src/core/io/certificates/index.ts';
+import { tcpEndpoint } from '../../src/core/base/endpoint.ts';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { epochMs, sleep } from '../../src/core/io/platform/node/real-time.ts';
+import { Prng, seededRandom } from '../../src/core/tools/simulator/base/prng.ts';
+import { Hosts, lacksHosts, type Host } from '../support/hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { TlsWorld } from '../io/transport/tls-fixtures.ts';
 
 const CUT_MS = 30_000;
 const ELECTION_TIMEOUT_MS = 300;

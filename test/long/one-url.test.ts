@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { packagePath } from '../../src/core/base/package-path.js';
-import { RUN_JS } from '../support/cli.js';
-import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
-import { until } from '../support/until.js';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { RUN_JS } from '../support/cli.ts';
+import { Hosts, lacksHosts, type Host } from '../support/hosts.ts';
+import { until } from '../support/until.ts';
 
 const NODES = ['db1', 'db2', 'db3'];
 

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { cliEnvironment } from '../support/cli.js';
-import { IS_WHOLE_SWEEP, SHORT_TURN } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { ROOT } from '../style/sources.ts';
+import { cliEnvironment } from '../support/cli.ts';
+import { IS_WHOLE_SWEEP, SHORT_TURN } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
 
 const FILE_SYSTEMS = ['ext4', 'xfs', 'btrfs'];
 /** Each wait of the script has a deadline of its own. */

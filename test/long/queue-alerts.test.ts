@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-import { packagePath } from '../../src/core/base/package-path.js';
-import { lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
-import { lacksLibraries, PYTHON, urlBeside } from '../support/job-load.js';
-import { SiteDrill } from '../support/site-drill.js';
-import { until, wallClockMs } from '../support/until.js';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { lacksHosts, type Host, type HostProcess } from '../support/hosts.ts';
+import { lacksLibraries, PYTHON, urlBeside } from '../support/job-load.ts';
+import { SiteDrill } from '../support/site-drill.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 const PATIENCE_MS = 900_000;
 const POLL_MS = 5_000;

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
-import { pace } from '../support/until.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { pace } from '../support/until.ts';
 
 const JOB_COUNT = 500_000;
 const FILL_COUNT = 10_000;

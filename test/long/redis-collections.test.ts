@@ -4,11 +4,11 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { beforeEach, expect, it, vi, type MockInstance } from 'vitest';
 
-import type { Edit, Effect } from '../../src/core/logic/kv/redis/model/effect.js';
-import { packEntry } from '../../src/core/logic/kv/redis/stream/entry.js';
-import { idOf } from '../../src/core/logic/kv/redis/stream/id.js';
-import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/base/limits.js';
-import { chunksOf, expire, loadChunks, RedisState, set } from '../logic/kv/redis/redis-state.js';
+import type { Edit, Effect } from '../../src/core/logic/kv/redis/model/effect.ts';
+import { packEntry } from '../../src/core/logic/kv/redis/stream/entry.ts';
+import { idOf } from '../../src/core/logic/kv/redis/stream/id.ts';
+import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/base/limits.ts';
+import { chunksOf, expire, loadChunks, RedisState, set } from '../logic/kv/redis/redis-state.ts';
 
 const MILLION = 1_000_000;
 /** For compiled code, and slabs that are not full yet. */

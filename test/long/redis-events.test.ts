@@ -10,8 +10,8 @@ import { execa, execaSync } from 'execa';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
-import { until } from '../support/until.js';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { until } from '../support/until.ts';
 
 const SETTING = 'notify-keyspace-events';
 

@@ -7,11 +7,11 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.js';
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.js';
-import { encodeCommand } from '../services/redis-gateway/resp-streams.js';
-import { until } from '../support/until.js';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.ts';
+import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { encodeCommand } from '../services/redis-gateway/resp-streams.ts';
+import { until } from '../support/until.ts';
 
 const MiB = 1024 * 1024;
 

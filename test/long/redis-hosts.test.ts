@@ -6,10 +6,10 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { readRoot } from '../style/sources.js';
-import { Hosts, lacksHosts } from '../support/hosts.js';
-import { OMNIKV } from '../support/run-process.js';
-import { until } from '../support/until.js';
+import { readRoot } from '../style/sources.ts';
+import { Hosts, lacksHosts } from '../support/hosts.ts';
+import { OMNIKV } from '../support/run-process.ts';
+import { until } from '../support/until.ts';
 
 const NAMES = ['db1', 'db2', 'db3'];
 const lacksRedisCli = spawnSync('redis-cli', ['--version']).error !== undefined;

@@ -8,12 +8,12 @@ import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { outputOf } from '../support/cli.js';
-import { Hosts, lacksHosts, type Host } from '../support/hosts.js';
-import { OMNIKV } from '../support/run-process.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
+import { outputOf } from '../support/cli.ts';
+import { Hosts, lacksHosts, type Host } from '../support/hosts.ts';
+import { OMNIKV } from '../support/run-process.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
 
 const MiB = 2 ** 20;
 const SIZE = 64 * MiB;

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 import {
   ROTATION_STEPS,
   startTlsGateway,
   takeStep,
   type TlsGateway,
-} from '../support/tls-gateway.js';
+} from '../support/tls-gateway.ts';
 
 const cwd = join(import.meta.dirname, 'tls-clients');
 const lacks = (program: string, flag: string) => spawnSync(program, [flag]).error !== undefined;

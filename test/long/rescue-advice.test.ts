@@ -8,8 +8,8 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { RUN_JS } from '../support/cli.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { RUN_JS } from '../support/cli.ts';
 import {
   advised,
   clusterIdOf,
@@ -17,9 +17,9 @@ import {
   rescueQuickly,
   startHosts,
   Watched,
-} from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+} from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
 const [safe, local] = [new TempCluster(), new TempCluster()];

@@ -3,17 +3,17 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { afterAll, expect, it, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { RUN_JS } from '../support/cli.js';
+import { freePorts } from '../../bench/ports.ts';
+import { RUN_JS } from '../support/cli.ts';
 import {
   clusterIdOf,
   rescueQuickly,
   rescueUntil,
   startHosts,
   Watched,
-} from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+} from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const IP = '127.0.0.92';
 const hosts = Array.from({ length: 5 }, () => new TempCluster());

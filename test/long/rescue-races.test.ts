@@ -6,13 +6,13 @@
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { BACKUPS_FILE } from '../../src/core/io/config/backups-file.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { holdAt } from '../support/held-command.js';
-import { printedIn } from '../support/printed-command.js';
-import { advised, clusterIdOf, paste, startHosts } from '../support/rescue-hosts.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until, wallClockMs } from '../support/until.js';
+import { BACKUPS_FILE } from '../../src/core/io/config/backups-file.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { holdAt } from '../support/held-command.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { advised, clusterIdOf, paste, startHosts } from '../support/rescue-hosts.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until, wallClockMs } from '../support/until.ts';
 
 /** With this preload, a node never notices a rescue, because its `stat` hangs as on a stalled disk. */
 const STALLED_STAT = `

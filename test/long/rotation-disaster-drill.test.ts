@@ -8,12 +8,12 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { codeBlocks } from '../support/console-examples.js';
-import { lacksHosts, type Host } from '../support/hosts.js';
-import { advised } from '../support/rescue-hosts.js';
-import { commandsIn, PATIENCE_MS, SiteDrill } from '../support/site-drill.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
+import { codeBlocks } from '../support/console-examples.ts';
+import { lacksHosts, type Host } from '../support/hosts.ts';
+import { advised } from '../support/rescue-hosts.ts';
+import { commandsIn, PATIENCE_MS, SiteDrill } from '../support/site-drill.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const NAMES = ['db1', 'db2', 'db3'];
 

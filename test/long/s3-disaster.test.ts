@@ -10,14 +10,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { openStore } from '../../src/core/tools/object-store/index.js';
-import { readAll } from '../../src/core/tools/object-store/store.js';
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { codeBlocks } from '../support/console-examples.js';
-import { BUCKET, S3Server } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { openStore } from '../../src/core/tools/object-store/index.ts';
+import { readAll } from '../../src/core/tools/object-store/store.ts';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { codeBlocks } from '../support/console-examples.ts';
+import { BUCKET, S3Server } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const { Queue, Worker } = createRequire(join(import.meta.dirname, '../redis-clients/'))('bullmq');
 

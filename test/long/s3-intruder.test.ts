@@ -9,15 +9,15 @@ import {
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { outdatedArchives } from '../../src/core/management/admin/findings/readings/outdated-archives.js';
-import type { Facts } from '../../src/core/management/admin/findings/readings/reading.js';
-import { openStore } from '../../src/core/tools/object-store/index.js';
-import { readRoot } from '../style/sources.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { RUN_JS } from '../support/cli.js';
-import { BUCKET, S3Server } from '../support/s3-server.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+import { outdatedArchives } from '../../src/core/management/admin/findings/readings/outdated-archives.ts';
+import type { Facts } from '../../src/core/management/admin/findings/readings/reading.ts';
+import { openStore } from '../../src/core/tools/object-store/index.ts';
+import { readRoot } from '../style/sources.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { RUN_JS } from '../support/cli.ts';
+import { BUCKET, S3Server } from '../support/s3-server.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 const PAGE = readRoot('docs/operate/back-up-and-restore.md');
 const ARCHIVE = `s3://${BUCKET}/shop`;

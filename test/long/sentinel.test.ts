@@ -4,9 +4,9 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, onTestFinished } from 'vitest';
 
-import { HostCluster } from '../support/host-cluster.js';
-import { lacksHosts, type Host } from '../support/hosts.js';
-import { IN_FLIGHT, lacksLibraries, startLoad } from '../support/job-load.js';
+import { HostCluster } from '../support/host-cluster.ts';
+import { lacksHosts, type Host } from '../support/hosts.ts';
+import { IN_FLIGHT, lacksLibraries, startLoad } from '../support/job-load.ts';
 
 /** Celery's worker has one BRPOP open at a time, whose reply a lost host may never send. */
 const LOST_GATEWAY = { lost: { celery: 1 }, repeated: IN_FLIGHT };

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { HostCluster } from '../support/host-cluster.js';
-import { lacksHosts } from '../support/hosts.js';
+import { HostCluster } from '../support/host-cluster.ts';
+import { lacksHosts } from '../support/hosts.ts';
 
 const PIDS = [1, 2, 3];
 const LIMIT = 'tc qdisc add dev eth0 root tbf rate 3mbit burst 32k latency 200ms';

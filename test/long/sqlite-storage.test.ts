@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 type Edit = readonly [find: string, replace: string];
 

@@ -9,31 +9,31 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { bytesOfHex } from '../../src/core/base/bytes.js';
-import { parseTcpEndpoint } from '../../src/core/base/endpoint.js';
-import type { Credentials } from '../../src/core/base/identity.js';
+import { bytesOfHex } from '../../src/core/base/bytes.ts';
+import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
+import type { Credentials } from '../../src/core/base/identity.ts';
 import {
   keyIdOf,
   readCredentials,
   readSavedAuthority,
   renewalRequestCodec,
   successorRequestCodec,
-} from '../../src/core/io/certificates/index.js';
-import { realScheduler } from '../../src/core/io/platform/node/real-time.js';
-import { callNode } from '../../src/core/io/transport/port/node-service.js';
-import { connectTls, contextOf } from '../../src/core/io/transport/tls/tls-connect.js';
-import { FrameSocket } from '../../src/core/io/transport/frame-socket.js';
+} from '../../src/core/io/certificates/index.ts';
+import { realScheduler } from '../../src/core/io/platform/node/real-time.ts';
+import { callNode } from '../../src/core/io/transport/port/node-service.ts';
+import { connectTls, contextOf } from '../../src/core/io/transport/tls/tls-connect.ts';
+import { FrameSocket } from '../../src/core/io/transport/frame-socket.ts';
 import {
   decodeHelloReply,
   encodeHello,
   PROTOCOL_VERSIONS,
-} from '../../src/core/logic/wire/index.js';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.js';
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { IN_FLIGHT } from '../support/job-load.js';
-import { RotationDrill } from '../support/rotation-drill.js';
-import type { TempCluster } from '../support/temp-cluster.js';
-import { until, wallClockMs } from '../support/until.js';
+} from '../../src/core/logic/wire/index.ts';
+import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { IN_FLIGHT } from '../support/job-load.ts';
+import { RotationDrill } from '../support/rotation-drill.ts';
+import type { TempCluster } from '../support/temp-cluster.ts';
+import { until, wallClockMs } from '../support/until.ts';
 
 const drill = new RotationDrill('127.0.0.73');
 const { db1 } = drill;

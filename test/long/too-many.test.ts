@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { ERROR_IDS } from '../../src/core/base/errors.js';
-import { MAX_CLIENT_CONNECTIONS, MAX_PENDING_HANDSHAKES } from '../../src/core/base/limits.js';
-import { ServerCluster } from '../support/server-process.js';
-import type { Client } from '../support/handle.js';
+import { ERROR_IDS } from '../../src/core/base/errors.ts';
+import { MAX_CLIENT_CONNECTIONS, MAX_PENDING_HANDSHAKES } from '../../src/core/base/limits.ts';
+import { ServerCluster } from '../support/server-process.ts';
+import type { Client } from '../support/handle.ts';
 
 const CONNECTIONS = 10_000;
 const MOST_IN_ONE_PROCESS = 2_500;

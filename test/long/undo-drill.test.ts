@@ -4,13 +4,13 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { afterRestore, IN_FLIGHT, lacksLibraries, spawnLocalLoad } from '../support/job-load.js';
-import { printedIn } from '../support/printed-command.js';
-import { sweep } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { loseLeadersDisk, takeSnapshots } from '../support/undo-cluster.js';
-import { wallClockMs } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { afterRestore, IN_FLIGHT, lacksLibraries, spawnLocalLoad } from '../support/job-load.ts';
+import { printedIn } from '../support/printed-command.ts';
+import { sweep } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { loseLeadersDisk, takeSnapshots } from '../support/undo-cluster.ts';
+import { wallClockMs } from '../support/until.ts';
 
 const SESSION_COUNT = sweep({ part: 5_000, whole: 500_000 });
 const BATCH_COUNT = 1_000;

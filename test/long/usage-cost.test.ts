@@ -5,9 +5,9 @@ import { execaNode } from 'execa';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const KEY_COUNT = Number(process.env.OMNIKV_USAGE_KEYS ?? 3_000_000);
 const BATCH_KEYS = 5_000;

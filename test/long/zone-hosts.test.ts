@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { encodeLinksFile, NO_LINKS } from '../../src/core/io/config/links-file.js';
-import { NO_FAULT } from '../../src/core/logic/wire/link-fault.js';
-import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.js';
-import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.js';
-import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.js';
-import { OMNIKV } from '../support/run-process.js';
-import { until } from '../support/until.js';
+import { encodeLinksFile, NO_LINKS } from '../../src/core/io/config/links-file.ts';
+import { NO_FAULT } from '../../src/core/logic/wire/link-fault.ts';
+import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.ts';
+import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.ts';
+import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.ts';
+import { OMNIKV } from '../support/run-process.ts';
+import { until } from '../support/until.ts';
 
 const ZONES = ['fra', 'ams', 'far-away'];
 const FAR = 3;

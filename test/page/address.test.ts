@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { filterOfPrefix, queryOfFilter } from '../../src/page/keys/filter.js';
-import { linkTo, parseAddress } from '../../src/page/state/address.js';
+import { filterOfPrefix, queryOfFilter } from '../../src/page/keys/filter.ts';
+import { linkTo, parseAddress } from '../../src/page/state/address.ts';
 
 it.each(['', 'a/b c+d', '%s%25', '#?&key=x', '\xff\x00\n'])('a link keeps the key %j', (key) => {
   const address = { view: 'Keys', filter: `é${key}`, listedDb: 0, opened: { db: 3, key } } as const;

@@ -1,11 +1,11 @@
 import { h } from 'preact';
 import { expect, it } from 'vitest';
 
-import { archiveLines } from '../../src/core/management/admin/index.js';
-import { BackupCard } from '../../src/page/overview/status-cards.js';
-import { labStatus } from '../support/lab-status.js';
-import { sceneOf } from '../support/made-up-scenes.js';
-import { textOf } from '../support/markup.js';
+import { archiveLines } from '../../src/core/management/admin/index.ts';
+import { BackupCard } from '../../src/page/overview/status-cards.tsx';
+import { labStatus } from '../support/lab-status.ts';
+import { sceneOf } from '../support/made-up-scenes.ts';
+import { textOf } from '../support/markup.ts';
 
 const FAILING = {
   isArchiverOlder: false,

@@ -5,7 +5,7 @@
 
 import { expect, it } from 'vitest';
 
-import { readRoot } from '../style/sources.js';
+import { readRoot } from '../style/sources.ts';
 
 const PAIRS = [
   ...readRoot('src/page/page.css').matchAll(/--([\w-]+): light-dark\((#\w+), (#\w+)\)/g),

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { actionsOn, healing, scenarios } from '../../src/page/state/commands.js';
-import { nodeViews } from '../../src/page/draw/node-view.js';
-import type { Lab } from '../support/lab-status.js';
-import { sceneOf } from '../support/made-up-scenes.js';
+import { actionsOn, healing, scenarios } from '../../src/page/state/commands.ts';
+import { nodeViews } from '../../src/page/draw/node-view.ts';
+import type { Lab } from '../support/lab-status.ts';
+import { sceneOf } from '../support/made-up-scenes.ts';
 
 const FIVE: Lab = { nodes: 5, leader: 1 };
 

@@ -4,9 +4,9 @@
 
 import { expect, it } from 'vitest';
 
-import { remember, sceneAt } from '../../src/page/history.js';
-import type { Scene } from '../../src/page/state/scene.js';
-import { sceneOf } from '../support/made-up-scenes.js';
+import { remember, sceneAt } from '../../src/page/history.ts';
+import type { Scene } from '../../src/page/state/scene.ts';
+import { sceneOf } from '../support/made-up-scenes.ts';
 
 const SCENE = sceneOf({ nodes: 3, leader: 1 });
 

@@ -3,12 +3,12 @@
 import { h } from 'preact';
 import { expect, it } from 'vitest';
 
-import { countdownText } from '../../src/page/draw/format.js';
-import { escapeInvisible, UserText } from '../../src/page/draw/user-text.js';
-import { jsonLines } from '../../src/page/keys/json-lines.js';
-import { KeyTable, LockTable } from '../../src/page/keys/key-tables.js';
-import { LISTING } from '../support/made-up-keys.js';
-import { markupOf, textOf } from '../support/markup.js';
+import { countdownText } from '../../src/page/draw/format.ts';
+import { escapeInvisible, UserText } from '../../src/page/draw/user-text.tsx';
+import { jsonLines } from '../../src/page/keys/json-lines.ts';
+import { KeyTable, LockTable } from '../../src/page/keys/key-tables.tsx';
+import { LISTING } from '../support/made-up-keys.ts';
+import { markupOf, textOf } from '../support/markup.ts';
 
 const PROPS = {
   listing: LISTING,

@@ -4,12 +4,12 @@ import {
   ballotsEqual,
   compareBallots,
   type Ballot,
-} from '../../src/core/logic/omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../src/core/logic/omnipaxos/model/messages.js';
-import { linkBetween } from '../../src/playground/model/state.js';
-import type { Entry, ServerState, State } from '../../src/playground/model/state.js';
-import { ballotText, entriesText, listText, named } from '../../src/playground/model/wording.js';
-import type { Turn, Witness } from './witness.js';
+} from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { MessageBody } from '../../src/core/logic/omnipaxos/model/messages.ts';
+import { linkBetween } from '../../src/playground/model/state.ts';
+import type { Entry, ServerState, State } from '../../src/playground/model/state.ts';
+import { ballotText, entriesText, listText, named } from '../../src/playground/model/wording.ts';
+import type { Turn, Witness } from './witness.ts';
 
 /** What is known about the server that a statement is about. The turn is its latest one. */
 export interface Facts extends Turn {

@@ -3,16 +3,16 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { parseAddress } from '../../src/playground/model/address.js';
-import { Cluster } from '../../src/playground/model/cluster.js';
-import { fieldsOfServer } from '../../src/playground/model/fields.js';
-import { MoveError, STEP, type Move } from '../../src/playground/model/moves.js';
-import { Run } from '../../src/playground/model/run.js';
-import { linkBetween, type State } from '../../src/playground/model/state.js';
-import { meaningText } from '../../src/playground/model/wording.js';
-import { sweep } from '../support/sweep.js';
-import { CLAUSES, DETAILS, MEANINGS, type Claim, type Facts } from './claims.js';
-import { Witness, type Turn } from './witness.js';
+import { parseAddress } from '../../src/playground/model/address.ts';
+import { Cluster } from '../../src/playground/model/cluster.ts';
+import { fieldsOfServer } from '../../src/playground/model/fields.ts';
+import { MoveError, STEP, type Move } from '../../src/playground/model/moves.ts';
+import { Run } from '../../src/playground/model/run.ts';
+import { linkBetween, type State } from '../../src/playground/model/state.ts';
+import { meaningText } from '../../src/playground/model/wording.ts';
+import { sweep } from '../support/sweep.ts';
+import { CLAUSES, DETAILS, MEANINGS, type Claim, type Facts } from './claims.ts';
+import { Witness, type Turn } from './witness.ts';
 
 const MOVES_PER_RUN = 400;
 

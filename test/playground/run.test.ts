@@ -3,15 +3,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { formatAddress, parseAddress } from '../../src/playground/model/address.js';
-import { Agreement } from '../../src/playground/model/agreement.js';
-import { nearnessOf } from '../../src/playground/model/election.js';
-import { fieldsOfPacket } from '../../src/playground/model/fields.js';
-import { MoveError, STEP, type Move } from '../../src/playground/model/moves.js';
-import { Run } from '../../src/playground/model/run.js';
-import { SCENES } from '../../src/playground/model/scenes.js';
-import { linkBetween, storeOf, type State } from '../../src/playground/model/state.js';
-import { sweep } from '../support/sweep.js';
+import { formatAddress, parseAddress } from '../../src/playground/model/address.ts';
+import { Agreement } from '../../src/playground/model/agreement.ts';
+import { nearnessOf } from '../../src/playground/model/election.ts';
+import { fieldsOfPacket } from '../../src/playground/model/fields.ts';
+import { MoveError, STEP, type Move } from '../../src/playground/model/moves.ts';
+import { Run } from '../../src/playground/model/run.ts';
+import { SCENES } from '../../src/playground/model/scenes.ts';
+import { linkBetween, storeOf, type State } from '../../src/playground/model/state.ts';
+import { sweep } from '../support/sweep.ts';
 
 const GUIDED = SCENES.filter(({ chapters }) => chapters.length > 0);
 

@@ -5,12 +5,12 @@
 
 import { onTestFinished } from 'vitest';
 
-import type { Message, MessageBody } from '../../src/core/logic/omnipaxos/model/messages.js';
-import { LeaderElection } from '../../src/core/logic/omnipaxos/roles/leader-election.js';
-import { Outbox } from '../../src/core/logic/omnipaxos/roles/outbox.js';
-import { Proposals } from '../../src/core/logic/omnipaxos/roles/proposals.js';
-import { Server } from '../../src/playground/model/server.js';
-import type { Entry, ServerState } from '../../src/playground/model/state.js';
+import type { Message, MessageBody } from '../../src/core/logic/omnipaxos/model/messages.ts';
+import { LeaderElection } from '../../src/core/logic/omnipaxos/roles/leader-election.ts';
+import { Outbox } from '../../src/core/logic/omnipaxos/roles/outbox.ts';
+import { Proposals } from '../../src/core/logic/omnipaxos/roles/proposals.ts';
+import { Server } from '../../src/playground/model/server.ts';
+import type { Entry, ServerState } from '../../src/playground/model/state.ts';
 
 /** One input to one server. */
 export interface Turn {

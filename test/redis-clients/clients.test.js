@@ -3,8 +3,8 @@
 import { startCluster } from '../../dist/esm/testing.js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { sweep } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { sweep } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 import { Clients } from './clients.js';
 import { FLOWS } from './flows.js';
 import { runOnce, runThroughKills } from './run-flows.js';

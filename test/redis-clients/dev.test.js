@@ -5,10 +5,10 @@ import { delimiter, dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { RUN_JS, runCli } from '../support/cli.js';
-import { codeBlocks } from '../support/console-examples.js';
-import { PATIENT } from '../support/patient-timeout.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { RUN_JS, runCli } from '../support/cli.ts';
+import { codeBlocks } from '../support/console-examples.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 import { LACKS_VENV, OMNIKV, VENV_PYTHON } from './programs.js';
 
 const PYTEST = [VENV_PYTHON, '-B', '-m', 'pytest', '-p', 'no:cacheprovider'];

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { readRoot, ROOT } from '../style/sources.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { readRoot, ROOT } from '../style/sources.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 import { LACKS_VENV, VENV_PYTHON } from './programs.js';
 
 const APPLICATIONS = [

@@ -6,11 +6,11 @@ import { execa } from 'execa';
 import Redis from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { readRoot, ROOT } from '../style/sources.js';
-import { cliEnvironment } from '../support/cli.js';
-import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { readRoot, ROOT } from '../style/sources.ts';
+import { cliEnvironment } from '../support/cli.ts';
+import { codeBlocks, consoleExamples, expectExample } from '../support/console-examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 import { HAS_REDIS_CLI, PYTHON } from './programs.js';
 
 const CONNECTING = 'docs/redis/connecting.md';

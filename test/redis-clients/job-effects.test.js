@@ -6,8 +6,8 @@ import { Queue, Worker } from 'bullmq';
 import Redis from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 const CONCURRENCY = 50;
 const WAVE_COUNT = 8;

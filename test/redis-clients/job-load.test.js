@@ -5,8 +5,8 @@ import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { afterRestore, LONG_LOCKS, spawnLocalLoad } from '../support/job-load.js';
-import { sweep } from '../support/sweep.js';
+import { afterRestore, LONG_LOCKS, spawnLocalLoad } from '../support/job-load.ts';
+import { sweep } from '../support/sweep.ts';
 import { LACKS_VENV } from './programs.js';
 
 const LIBRARIES = sweep({

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Queue, Worker } from 'bullmq';
 import { expect } from 'vitest';
 
-import { until } from '../support/until.js';
+import { until } from '../support/until.ts';
 import { LACKS_VENV, startRounds, startService, VENV_PYTHON } from './programs.js';
 
 const PLAIN_JOBS = 4;

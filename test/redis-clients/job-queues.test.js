@@ -4,7 +4,7 @@ import { Queue, Worker } from 'bullmq';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { sweep } from '../support/sweep.js';
+import { sweep } from '../support/sweep.ts';
 import { Clients } from './clients.js';
 import { JOB_QUEUES } from './job-queues.js';
 import { runThroughKills } from './run-flows.js';

@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { Queue, Worker } from 'bullmq';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { readRoot } from '../style/sources.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { pace, until } from '../support/until.js';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.js';
+import { readRoot } from '../style/sources.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { pace, until } from '../support/until.ts';
+import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
 
 const HOUR_MS = 3_600_000;
 const GUIDE = readRoot('docs/redis/moving.md');

@@ -6,7 +6,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { sidekiq } from './job-queues.js';
 import { startRounds, succeeds } from './programs.js';
 import { runThroughKills } from './run-flows.js';

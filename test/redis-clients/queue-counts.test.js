@@ -11,8 +11,8 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
 import { Clients } from './clients.js';
 import { LACKS_VENV, OMNIKV, startRounds, startService, VENV_PYTHON } from './programs.js';
 

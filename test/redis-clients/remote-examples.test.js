@@ -6,9 +6,9 @@ import { execa } from 'execa';
 import Redis from 'ioredis';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 
-import { codeBlocks } from '../support/console-examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { startTlsGateway } from '../support/tls-gateway.js';
+import { codeBlocks } from '../support/console-examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { startTlsGateway } from '../support/tls-gateway.ts';
 import { LACKS_VENV, VENV_PYTHON } from './programs.js';
 
 const NODE = [process.execPath, '--input-type=module', '-e'];

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 
-import { until } from '../support/until.js';
+import { until } from '../support/until.ts';
 import { Clients } from './clients.js';
 import { OMNIKV } from './programs.js';
 

@@ -8,7 +8,7 @@ import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { expect } from 'vitest';
 
-import { until, untilListening } from '../support/until.js';
+import { until, untilListening } from '../support/until.ts';
 import { OMNIKV, startService } from './programs.js';
 
 /** The default of 5 s would make the test depend on the machine's speed. */

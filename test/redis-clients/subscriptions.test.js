@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { sweep } from '../support/sweep.js';
+import { sweep } from '../support/sweep.ts';
 import { Clients } from './clients.js';
 import { LACKS_VENV, startRounds, startService, VENV_PYTHON } from './programs.js';
 import { runOnce, runThroughKills } from './run-flows.js';

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
-import { releasedBuild } from '../support/released-build.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { until } from '../support/until.js';
+import { releasedBuild } from '../support/released-build.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { until } from '../support/until.ts';
 import { Clients } from './clients.js';
 import { startRounds, startService, succeeds } from './programs.js';
 

@@ -3,8 +3,8 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
-import { ROTATION_STEPS, startTlsGateway, takeStep } from '../support/tls-gateway.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { ROTATION_STEPS, startTlsGateway, takeStep } from '../support/tls-gateway.ts';
 import { PYTHON } from './programs.js';
 
 const NODE_PROGRAM = `

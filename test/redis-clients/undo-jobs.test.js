@@ -7,11 +7,11 @@ import { FlowProducer, Queue, Worker } from 'bullmq';
 import Redis from 'ioredis';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 
-import { ArchiverProcess } from '../support/archiver-process.js';
-import { holdAt } from '../support/held-command.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { ArchiverProcess } from '../support/archiver-process.ts';
+import { holdAt } from '../support/held-command.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 import { Clients } from './clients.js';
 import { LACKS_VENV, startRounds, startService, VENV_PYTHON } from './programs.js';
 

@@ -3,8 +3,8 @@
 import Redis from 'ioredis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { TempCluster } from '../support/temp-cluster.js';
-import { onTerminal } from '../support/undo-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { onTerminal } from '../support/undo-cluster.ts';
 
 const jobOf = (queue) => JSON.stringify({ class: 'Mail', args: [], queue, jid: queue });
 

@@ -10,15 +10,15 @@ import { execa } from 'execa';
 import Redis from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { codeBlocks } from '../support/console-examples.js';
-import { holdAt } from '../support/held-command.js';
-import { MockBucket } from '../support/mock-bucket.js';
-import { BUCKET, S3Server, useS3Endpoint } from '../support/s3-server.js';
-import { IS_WHOLE_SWEEP } from '../support/sweep.js';
-import { TempCluster } from '../support/temp-cluster.js';
-import { keepFlushesFor } from '../support/undo-cluster.js';
-import { pace, until } from '../support/until.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { codeBlocks } from '../support/console-examples.ts';
+import { holdAt } from '../support/held-command.ts';
+import { MockBucket } from '../support/mock-bucket.ts';
+import { BUCKET, S3Server, useS3Endpoint } from '../support/s3-server.ts';
+import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { keepFlushesFor } from '../support/undo-cluster.ts';
+import { pace, until } from '../support/until.ts';
 
 const IMPORT_LATER = codeBlocks('docs/operate/undo.md', 'sh')
   .find((block) => block.includes('later:'))

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 const SERVER_TESTS = 'test/system/server.test.ts';
 const LISTED = 'gives its threads a higher priority';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { readRoot, sourceFiles } from './sources.js';
+import { readRoot, sourceFiles } from './sources.ts';
 
 it('the chart has the current alerts (npm run generate -- manifests)', () => {
   expect(readRoot('deploy/helm/files/alerts.yaml')).toBe(readRoot('deploy/alerts.yaml'));

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { sourceFiles } from './sources.js';
+import { sourceFiles } from './sources.ts';
 
 const SEARCHES_A_MESSAGE =
   /(?:\b(?:message|reason)|reasonOf\(\w+\))\.(?:includes|startsWith|endsWith|match|search)\(['"`/]|\.(?:test|exec)\((?:\w+\.(?:message|reason|detail)\b|reasonOf\()/;

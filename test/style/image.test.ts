@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { readRoot, sourceFiles } from './sources.js';
+import { readRoot, sourceFiles } from './sources.ts';
 
 const LAST_STAGE = readRoot('deploy/Dockerfile').split('\nFROM ').at(-1)!;
 

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readRoot, ROOT, sourceFiles } from './sources.js';
+import { readRoot, ROOT, sourceFiles } from './sources.ts';
 
 const FOLDERS = ['bench', 'bin', 'deploy', 'docs', 'examples', 'scripts', 'src', 'templates'];
 const PAGES = [

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { readRoot, sourceFiles } from './sources.js';
+import { readRoot, sourceFiles } from './sources.ts';
 
 /** `npm link NAME` and `npx NAME` also download a package that they do not find. */
 const BY_NAME =

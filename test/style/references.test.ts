@@ -6,8 +6,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { OLDEST_SUPPORTED_RELEASE } from '../../src/core/base/releases.js';
-import { readRoot, ROOT, sourceFiles } from './sources.js';
+import { OLDEST_SUPPORTED_RELEASE } from '../../src/core/base/releases.ts';
+import { readRoot, ROOT, sourceFiles } from './sources.ts';
 
 /** A rule is a list item: `- **P4 One batch for a new round.** text`. */
 const RULE = /^- \*\*([A-Z]\d+) /gm;

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { codeBlocks } from '../support/console-examples.js';
-import { readRoot, sourceFiles } from './sources.js';
+import { codeBlocks } from '../support/console-examples.ts';
+import { readRoot, sourceFiles } from './sources.ts';
 
 const PAGES = ['README.md', ...sourceFiles(['docs'], ['.md']).map(({ path }) => path)];
 const PROGRAMS = [

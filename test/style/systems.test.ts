@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { sourceFiles } from './sources.js';
+import { sourceFiles } from './sources.ts';
 
 const LINUX_ALONE = /\/proc\b|\bO_DIRECT\b|['"`]\\0\$?\{?[a-zA-Z]/;
 const WHICH_SYSTEM = /\bprocess\.platform\b|\bos\.platform\(|\bOMNIKV_PLATFORM\b/;

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 
-import { KvStateMachine } from '../../src/core/logic/kv/kv-state-machine.js';
-import type { Offer } from '../../src/core/logic/kv/model/access.js';
-import type { AccessChange } from '../../src/core/logic/kv/operations/access.js';
-import { decodeCommand, encodeCommand } from '../../src/core/logic/kv/operations/command-codec.js';
+import { KvStateMachine } from '../../src/core/logic/kv/kv-state-machine.ts';
+import type { Offer } from '../../src/core/logic/kv/model/access.ts';
+import type { AccessChange } from '../../src/core/logic/kv/operations/access.ts';
+import { decodeCommand, encodeCommand } from '../../src/core/logic/kv/operations/command-codec.ts';
 import type {
   Command,
   CommandReply,
   OperationReply,
-} from '../../src/core/logic/kv/operations/command.js';
-import type { Configuration } from '../../src/core/base/membership.js';
+} from '../../src/core/logic/kv/operations/command.ts';
+import type { Configuration } from '../../src/core/base/membership.ts';
 
 export const EXPIRES_AT_MS = 1_000;
 

@@ -2,7 +2,7 @@
 
 import ts from 'typescript';
 
-import { sourceFiles } from '../style/sources.js';
+import { sourceFiles } from '../style/sources.ts';
 
 export interface SourceTemplate {
   /** The file, the line and the text. */

@@ -4,9 +4,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-import { ROOT } from '../style/sources.js';
-import type { TempCluster } from './temp-cluster.js';
-import { until, wallClockMs } from './until.js';
+import { ROOT } from '../style/sources.ts';
+import type { TempCluster } from './temp-cluster.ts';
+import { until, wallClockMs } from './until.ts';
 
 const RULES = join(ROOT, 'deploy/alerts.yaml');
 export const ALERT_NAMES = readFileSync(RULES, 'utf8').match(/(?<=- alert: )\w+/g)!;

@@ -3,9 +3,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { openCatalog } from '../../src/core/tools/archive/index.js';
-import { cliEnvironment, RUN_JS } from './cli.js';
-import { until } from './until.js';
+import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { cliEnvironment, RUN_JS } from './cli.ts';
+import { until } from './until.ts';
 
 export class ArchiverProcess {
   output = '';

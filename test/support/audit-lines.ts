@@ -1,22 +1,22 @@
 /** Collects the lines of an audit log, and drives a client service and a gateway into it. */
 
-import type { Caller } from '../../src/core/base/identity.js';
-import { AuditLog } from '../../src/core/io/platform/audit-log.js';
-import type { Logger } from '../../src/core/io/platform/ports/index.js';
+import type { Caller } from '../../src/core/base/identity.ts';
+import { AuditLog } from '../../src/core/io/platform/audit-log.ts';
+import type { Logger } from '../../src/core/io/platform/ports/index.ts';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,
-} from '../../src/core/io/transport/accepted-client.js';
+} from '../../src/core/io/transport/accepted-client.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../src/core/logic/wire/client-messages.js';
-import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/handshake-codec.js';
+} from '../../src/core/logic/wire/client-messages.ts';
+import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/handshake-codec.ts';
 import {
   ClientService,
   type ClientServiceOptions,
-} from '../../src/core/runtime/server/client-service.js';
-import { RequestMeter } from '../../src/core/runtime/server/monitor/request-meter.js';
+} from '../../src/core/runtime/server/client-service.ts';
+import { RequestMeter } from '../../src/core/runtime/server/monitor/request-meter.ts';
 
 export class AuditLines {
   nowMs = 0;

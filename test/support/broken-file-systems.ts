@@ -4,8 +4,8 @@
  * The simulated disk must catch them, or its passing runs prove nothing.
  */
 
-import type { FileHandle, FileSystem } from '../../src/core/io/platform/ports/index.js';
-import type { Wrap } from './storage-run.js';
+import type { FileHandle, FileSystem } from '../../src/core/io/platform/ports/index.ts';
+import type { Wrap } from './storage-run.ts';
 
 type Handles = (handle: FileHandle, defer: (run: () => void) => void) => Partial<FileHandle>;
 type Parts = Partial<FileSystem>;

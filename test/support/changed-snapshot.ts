@@ -2,11 +2,11 @@
 
 import { readFileSync } from 'node:fs';
 
-import { readSnapshot } from '../../src/core/tools/backup/index.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { snapshotFile } from '../../src/core/io/storage/index.js';
-import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.js';
-import type { TempCluster } from './temp-cluster.js';
+import { readSnapshot } from '../../src/core/tools/backup/index.ts';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { snapshotFile } from '../../src/core/io/storage/index.ts';
+import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.ts';
+import type { TempCluster } from './temp-cluster.ts';
 
 /** Stops node 3, and finds the snapshot that its log names. */
 export async function stopAtSnapshot(cluster: TempCluster) {

@@ -6,17 +6,17 @@
  * accepted in a configuration has the preceding stop sign on its disk (M1).
  */
 
-import { checkedTick } from './checked-tick.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
-import type { Configuration } from '../../src/core/base/membership.js';
-import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
-import type { StopSign, StopSigns } from '../../src/core/logic/omnipaxos/model/stop-sign.js';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { ClusterNode, type NodeHooks } from './cluster-node.js';
-import { Invariants, InvariantViolation, type DecidingQuorum } from './invariants.js';
-import { GOOD_LINK, Network, type Range } from './network.js';
-import { Snapshots } from './snapshots.js';
+import { checkedTick } from './checked-tick.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import type { Configuration } from '../../src/core/base/membership.ts';
+import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { StopSign, StopSigns } from '../../src/core/logic/omnipaxos/model/stop-sign.ts';
+import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { ClusterNode, type NodeHooks } from './cluster-node.ts';
+import { Invariants, InvariantViolation, type DecidingQuorum } from './invariants.ts';
+import { GOOD_LINK, Network, type Range } from './network.ts';
+import { Snapshots } from './snapshots.ts';
 
 const STOP = 'stop sign ';
 

@@ -2,8 +2,8 @@
  * Ticks of a test cluster, with a check of `quietTicks`.
  */
 
-import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.js';
-import { InvariantViolation } from './invariants.js';
+import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { InvariantViolation } from './invariants.ts';
 
 /**
  * Ticks once. A tick that was announced as quiet must only advance counters, or an owner that

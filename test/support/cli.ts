@@ -7,8 +7,8 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { sweep } from './sweep.js';
-import { runWarm } from './warm-cli.js';
+import { sweep } from './sweep.ts';
+import { runWarm } from './warm-cli.ts';
 
 export const RUN_JS = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 

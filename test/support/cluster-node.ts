@@ -6,16 +6,16 @@
  * is never called again (D17).
  */
 
-import { OmnikvError } from '../../src/core/base/errors.js';
+import { OmnikvError } from '../../src/core/base/errors.ts';
 import {
   OmniPaxos,
   type OmniPaxosOptions,
   type ProtocolEvent,
   type ReadOutcome,
-} from '../../src/core/logic/omnipaxos/omnipaxos.js';
-import type { Message } from '../../src/core/logic/omnipaxos/model/messages.js';
-import { ControlledStorage, Disk } from './controlled-storage.js';
-import { snapshotInfo } from './snapshots.js';
+} from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import type { Message } from '../../src/core/logic/omnipaxos/model/messages.ts';
+import { ControlledStorage, Disk } from './controlled-storage.ts';
+import { snapshotInfo } from './snapshots.ts';
 
 export type NodeState = 'created' | 'running' | 'paused' | 'crashed' | 'failed';
 

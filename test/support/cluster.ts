@@ -5,17 +5,17 @@
  * an error names the seed and the virtual time, and running the seed again gives the same error.
  */
 
-import { checkedTick } from './checked-tick.js';
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { TICK_MS } from '../../src/core/base/limits.js';
-import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.js';
-import type { OmniPaxosOptions, ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.js';
-import { ClusterNode, type NodeHooks } from './cluster-node.js';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
-import { Invariants } from './invariants.js';
-import { GOOD_LINK, Network, type LinkBehaviour, type Range } from './network.js';
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { Snapshots } from './snapshots.js';
+import { checkedTick } from './checked-tick.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { TICK_MS } from '../../src/core/base/limits.ts';
+import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { OmniPaxosOptions, ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { ClusterNode, type NodeHooks } from './cluster-node.ts';
+import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
+import { Invariants } from './invariants.ts';
+import { GOOD_LINK, Network, type LinkBehaviour, type Range } from './network.ts';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Snapshots } from './snapshots.ts';
 
 const TICK_US = TICK_MS * 1000;
 export const ELECTION_TIMEOUT_MS = 300;

@@ -6,10 +6,10 @@
 import { delimiter, dirname } from 'node:path';
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import { readRoot } from '../style/sources.js';
-import { cliEnvironment, RUN_JS } from './cli.js';
-import type { TempCluster } from './temp-cluster.js';
-import { until } from './until.js';
+import { readRoot } from '../style/sources.ts';
+import { cliEnvironment, RUN_JS } from './cli.ts';
+import type { TempCluster } from './temp-cluster.ts';
+import { until } from './until.ts';
 
 export interface ConsoleExample {
   readonly command: string;

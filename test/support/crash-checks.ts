@@ -5,9 +5,9 @@
  * `OMNIKV_CRASH_STATES=many` tries far more states than a change normally needs.
  */
 
-import { worstCase, type CrashPlan, type CrashState } from './crash-states.js';
-import { append, LogRun, type Bounds } from './log-run.js';
-import { sweep } from './sweep.js';
+import { worstCase, type CrashPlan, type CrashState } from './crash-states.ts';
+import { append, LogRun, type Bounds } from './log-run.ts';
+import { sweep } from './sweep.ts';
 
 export const IS_CRASH_SOAK = process.env.OMNIKV_CRASH_STATES === 'many';
 

@@ -6,11 +6,11 @@
  * acknowledgements count once.
  */
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { crc32 } from '../../src/core/base/codec/checksum.js';
-import { MemoryFileSystem } from './memory-file-system.js';
-import type { DirectoryNode } from './memory-tree.js';
-import { PowerLossModel, type Fate, type Unit } from './power-loss.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { crc32 } from '../../src/core/base/codec/checksum.ts';
+import { MemoryFileSystem } from './memory-file-system.ts';
+import type { DirectoryNode } from './memory-tree.ts';
+import { PowerLossModel, type Fate, type Unit } from './power-loss.ts';
 
 export interface CrashState {
   readonly label: string;

@@ -5,7 +5,7 @@
  * every kind of disk change within a few dozen changes.
  */
 
-import { append, ballot, LogRun, type Operation } from './log-run.js';
+import { append, ballot, LogRun, type Operation } from './log-run.ts';
 
 export type Workload = (run: LogRun) => Promise<void> | void;
 

@@ -24,10 +24,10 @@ import {
   type Answer,
   type DamageAnswer,
   type DamagedNode,
-} from '../../src/core/io/founding/index.js';
-import type { RosterNode } from '../../src/core/logic/kv/model/access.js';
-import { admitByAddress } from '../../src/core/runtime/server/access/founding-admission.js';
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
+} from '../../src/core/io/founding/index.ts';
+import type { RosterNode } from '../../src/core/logic/kv/model/access.ts';
+import { admitByAddress } from '../../src/core/runtime/server/access/founding-admission.ts';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
 
 export const DAY_MS = 86_400_000;
 

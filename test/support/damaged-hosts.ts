@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-import { freePorts } from '../../bench/ports.js';
-import { RunProcess } from './run-process.js';
-import { TempCluster } from './temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { RunProcess } from './run-process.ts';
+import { TempCluster } from './temp-cluster.ts';
 
 export const HOSTS = [0, 1, 2] as const;
 

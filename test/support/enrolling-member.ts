@@ -1,8 +1,8 @@
 /** The enrolment service of a member, on a state machine without a cluster. */
 
-import { denialError } from '../../src/core/logic/kv/model/denials.js';
-import { EnrolmentService } from '../../src/core/runtime/server/access/enrolment-service.js';
-import { AccessLog } from './access-state.js';
+import { denialError } from '../../src/core/logic/kv/model/denials.ts';
+import { EnrolmentService } from '../../src/core/runtime/server/access/enrolment-service.ts';
+import { AccessLog } from './access-state.ts';
 
 export class EnrollingMember {
   readonly log = new AccessLog();

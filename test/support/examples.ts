@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 const COMPILER_OPTIONS = '--strict --target es2023 --module nodenext --types node --skipLibCheck';
 const run = promisify(execFile);

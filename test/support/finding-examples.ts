@@ -1,17 +1,17 @@
 /** For every condition, a cluster that has it. Each differs from a healthy cluster only by its cause. */
 
-import { recoverNodes } from '../../src/core/base/advice/index.js';
-import type { NodeCondition } from '../../src/core/logic/wire/node-conditions.js';
+import { recoverNodes } from '../../src/core/base/advice/index.ts';
+import type { NodeCondition } from '../../src/core/logic/wire/node-conditions.ts';
 import type {
   ArchiveStatus,
   GatewayReport,
   NodeStatus,
   StoreStatus,
-} from '../../src/core/logic/wire/node-status.js';
-import { CUT } from '../../src/core/logic/wire/link-fault.js';
-import type { FindingId } from '../../src/core/management/admin/findings/conditions.js';
-import type { ClusterStatus, NodeView } from '../../src/core/management/admin/index.js';
-import { labStatus, type Lab } from './lab-status.js';
+} from '../../src/core/logic/wire/node-status.ts';
+import { CUT } from '../../src/core/logic/wire/link-fault.ts';
+import type { FindingId } from '../../src/core/management/admin/findings/conditions.ts';
+import type { ClusterStatus, NodeView } from '../../src/core/management/admin/index.ts';
+import { labStatus, type Lab } from './lab-status.ts';
 
 export const DAY_MS = 86_400_000;
 

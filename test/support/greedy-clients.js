@@ -6,9 +6,9 @@
  * exit.
  */
 
-import { openHandle } from '../../build/src/core/runtime/client/index.js';
-import { Handle } from '../../build/bench/omnikv/handle.js';
-import { unixEndpoint } from '../../build/src/core/base/endpoint.js';
+import { openHandle } from '../../src/core/runtime/client/index.ts';
+import { Handle } from '../../bench/omnikv/handle.ts';
+import { unixEndpoint } from '../../src/core/base/endpoint.ts';
 
 const [clusterId, pid, path, count] = process.argv.slice(2);
 const DEADLINE_MS = 8_000;

@@ -5,7 +5,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import { during, until } from './until.js';
+import { during, until } from './until.ts';
 
 const RIVAL = fileURLToPath(new URL('guard-rival.js', import.meta.url));
 const TWO_AT_ONCE = 3;

@@ -1,8 +1,8 @@
 /** Handles with one method per call, which keeps tests short. They also have `send`. */
 
-import * as clients from '../../src/core/runtime/client/index.js';
-import * as clusters from '../../src/core/management/cluster/directory/connect-to-cluster.js';
-import { Handle } from '../../bench/omnikv/handle.js';
+import * as clients from '../../src/core/runtime/client/index.ts';
+import * as clusters from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
+import { Handle } from '../../bench/omnikv/handle.ts';
 
 export type Client = Handle;
 

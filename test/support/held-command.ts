@@ -7,9 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
-import { cliEnvironment, RUN_JS } from './cli.js';
-import { patiently } from './patient-timeout.js';
-import type { TempCluster } from './temp-cluster.js';
+import { cliEnvironment, RUN_JS } from './cli.ts';
+import { patiently } from './patient-timeout.ts';
+import type { TempCluster } from './temp-cluster.ts';
 
 /** The process creates the marker, and blocks until the test has removed it. */
 const preloadOf = (start: string, marker: string): string => `

@@ -6,11 +6,11 @@ import { expect } from 'vitest';
 import {
   planScenario,
   type SCENARIOS,
-} from '../../src/core/management/admin/faults/scenario-plan.js';
-import { outputOf, type CliResult } from './cli.js';
-import { Hosts, type Host, type HostProcess } from './hosts.js';
-import { sweep } from './sweep.js';
-import { until } from './until.js';
+} from '../../src/core/management/admin/faults/scenario-plan.ts';
+import { outputOf, type CliResult } from './cli.ts';
+import { Hosts, type Host, type HostProcess } from './hosts.ts';
+import { sweep } from './sweep.ts';
+import { until } from './until.ts';
 
 const LOAD_PROGRAM = fileURLToPath(new URL('host-load.js', import.meta.url));
 const LOAD_TIMEOUT_MS = 600_000;

@@ -12,16 +12,16 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { startRecording } from '../../build/src/core/tools/checker/recording.js';
-import { scanAll } from '../../build/src/core/runtime/client/index.js';
-import { connectToCluster } from '../../build/src/core/management/cluster/directory/connect-to-cluster.js';
+import { startRecording } from '../../src/core/tools/checker/recording.ts';
+import { scanAll } from '../../src/core/runtime/client/index.ts';
+import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
 import {
   chooseCluster,
   locateCluster,
-} from '../../build/src/core/management/cluster/directory/find-cluster.js';
-import { OmnikvError } from '../../build/src/core/base/errors.js';
-import { RecordedWorkload } from '../../build/src/core/tools/load/recorded-workload.js';
-import { nodeRandom } from '../../build/src/core/io/platform/node/node-random.js';
+} from '../../src/core/management/cluster/directory/find-cluster.ts';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { RecordedWorkload } from '../../src/core/tools/load/recorded-workload.ts';
+import { nodeRandom } from '../../src/core/io/platform/node/node-random.ts';
 
 const CALLERS = 4;
 /** The pause of a caller between two requests. */

@@ -5,10 +5,10 @@ import {
   whyNoHosts,
   type HostProcess,
   type IsolatedHost,
-} from '../../bench/hosts/namespaces.js';
-import { cliEnvironment, envelopeOf, resultOf, RUN_JS } from './cli.js';
-import type { CliOptions, CliResult, Envelope } from './cli.js';
-import { patiently } from './patient-timeout.js';
+} from '../../bench/hosts/namespaces.ts';
+import { cliEnvironment, envelopeOf, resultOf, RUN_JS } from './cli.ts';
+import type { CliOptions, CliResult, Envelope } from './cli.ts';
+import { patiently } from './patient-timeout.ts';
 
 export type { HostProcess };
 

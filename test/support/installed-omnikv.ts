@@ -5,8 +5,8 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { expect } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { cliEnvironment } from './cli.js';
+import { ROOT } from '../style/sources.ts';
+import { cliEnvironment } from './cli.ts';
 
 /** Runs a program without the variables that `npm run` sets, and returns its standard output. */
 export async function runAsUser(
@@ -22,7 +22,7 @@ export async function runAsUser(
 
 /** Packs a copy that cannot build, because a rebuild would remove dist/ under the other tests. */
 export async function packCopy(copy: string): Promise<string> {
-  const skipped = ['.git', 'build', 'scripts/build', 'reports'];
+  const skipped = ['.git', 'scripts/build', 'reports'];
   cpSync(ROOT, copy, {
     recursive: true,
     filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),

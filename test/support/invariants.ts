@@ -16,10 +16,10 @@ import {
   FIRST_N,
   formatBallot,
   type Ballot,
-} from '../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../src/core/logic/omnipaxos/model/messages.js';
-import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.js';
-import type { ControlledStorage, Disk } from './controlled-storage.js';
+} from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../src/core/logic/omnipaxos/model/messages.ts';
+import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import type { ControlledStorage, Disk } from './controlled-storage.ts';
 
 /** What the checks need to see of a node. */
 export interface ObservedNode<T> {

@@ -6,9 +6,9 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { JobCounter } from '../../scripts/jobs/counter.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import type { Host } from './hosts.js';
-import { wallClockMs } from './until.js';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import type { Host } from './hosts.ts';
+import { wallClockMs } from './until.ts';
 
 export { afterRestore, IN_FLIGHT, type JobCounter } from '../../scripts/jobs/counter.js';
 

@@ -1,8 +1,8 @@
 /** Watches the archiver of `--backup` as a user does, through `status --json`. */
 
-import type { BackupOverview } from '../../src/core/management/admin/status/backup-overview.js';
-import type { TempCluster } from './temp-cluster.js';
-import { pace, until } from './until.js';
+import type { BackupOverview } from '../../src/core/management/admin/status/backup-overview.ts';
+import type { TempCluster } from './temp-cluster.ts';
+import { pace, until } from './until.ts';
 
 export async function backupIn(cluster: TempCluster): Promise<BackupOverview> {
   return (await cluster.json('status', '--timeout', '5s')).backup as BackupOverview;

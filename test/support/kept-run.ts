@@ -2,12 +2,12 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { PersistentStorage } from '../../src/core/io/storage/index.js';
-import type { KeptPage } from '../../src/core/io/storage/kept/kept-reader.js';
-import type { RecordedChange } from '../../src/core/logic/wire/kept-flushes.js';
-import type { MemoryFileSystem } from './memory-file-system.js';
-import { entry, StorageBench, texts } from './storage-bench.js';
-import { writeSnapshot } from './write-snapshot.js';
+import { PersistentStorage } from '../../src/core/io/storage/index.ts';
+import type { KeptPage } from '../../src/core/io/storage/kept/kept-reader.ts';
+import type { RecordedChange } from '../../src/core/logic/wire/kept-flushes.ts';
+import type { MemoryFileSystem } from './memory-file-system.ts';
+import { entry, StorageBench, texts } from './storage-bench.ts';
+import { writeSnapshot } from './write-snapshot.ts';
 
 export function numbers(fromIdx: number, toIdx: number): string[] {
   return Array.from({ length: toIdx - fromIdx }, (_, at) => String(fromIdx + at));

@@ -3,28 +3,28 @@
  * faults were set. Which nodes hear each other follows from what is down, paused and cut.
  */
 
-import { findingsOf, type Finding } from '../../src/core/management/admin/findings/findings.js';
-import { sentenceOn } from '../../src/core/management/admin/findings/status-json.js';
+import { findingsOf, type Finding } from '../../src/core/management/admin/findings/findings.ts';
+import { sentenceOn } from '../../src/core/management/admin/findings/status-json.ts';
 import type {
   ClusterStatus,
   NodeView,
-} from '../../src/core/management/admin/status/cluster-status.js';
-import type { NodeState } from '../../src/core/management/admin/nodes/managed-cluster.js';
+} from '../../src/core/management/admin/status/cluster-status.ts';
+import type { NodeState } from '../../src/core/management/admin/nodes/managed-cluster.ts';
 import {
   overviewOf,
   type ClusterOverview,
-} from '../../src/core/management/admin/status/cluster-overview.js';
+} from '../../src/core/management/admin/status/cluster-overview.ts';
 import {
   CUT,
   NO_FAULT,
   type DirectedFault,
   type LinkFault,
-} from '../../src/core/logic/wire/link-fault.js';
+} from '../../src/core/logic/wire/link-fault.ts';
 import type {
   HeartbeatStatus,
   LinkStatus,
   NodeStatus,
-} from '../../src/core/logic/wire/node-status.js';
+} from '../../src/core/logic/wire/node-status.ts';
 
 export interface Lab {
   readonly nodes: number;

@@ -7,19 +7,19 @@
  * present, and none is partial.
  */
 
-import { errorIdOf } from '../../src/core/base/errors.js';
-import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.js';
-import type { FlushOutcome } from '../../src/core/logic/omnipaxos/model/storage-port.js';
-import type { Scheduler } from '../../src/core/io/platform/ports/index.js';
-import { snapshotFileName } from '../../src/core/io/storage/directory/data-directory.js';
+import { errorIdOf } from '../../src/core/base/errors.ts';
+import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
+import type { FlushOutcome } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
+import type { Scheduler } from '../../src/core/io/platform/ports/index.ts';
+import { snapshotFileName } from '../../src/core/io/storage/directory/data-directory.ts';
 import {
   createDataDirectory,
   PersistentStorage,
   type SnapshotDone,
-} from '../../src/core/io/storage/index.js';
-import { MemoryFileSystem } from './memory-file-system.js';
-import { CountingRandom, DATA_PATH, entry, StorageBench, texts } from './storage-bench.js';
-import { snapshotChunks } from './write-snapshot.js';
+} from '../../src/core/io/storage/index.ts';
+import { MemoryFileSystem } from './memory-file-system.ts';
+import { CountingRandom, DATA_PATH, entry, StorageBench, texts } from './storage-bench.ts';
+import { snapshotChunks } from './write-snapshot.ts';
 
 export type Log = PersistentStorage<Uint8Array>;
 export type Operation = StorageOperation<Uint8Array>;

@@ -3,14 +3,14 @@
  * cannot drift from what nodes report.
  */
 
-import { Scenes } from '../../src/core/services/dashboard/scenes.js';
+import { Scenes } from '../../src/core/services/dashboard/scenes.ts';
 import type {
   ActionRecord,
   Scene,
   WriterOutcome,
   WriterStatus,
-} from '../../src/core/services/dashboard/scene.js';
-import { labPicture, labStatus, type Lab } from './lab-status.js';
+} from '../../src/core/services/dashboard/scene.ts';
+import { labPicture, labStatus, type Lab } from './lab-status.ts';
 
 /** A cluster state and how long it lasted. */
 export interface Chapter {

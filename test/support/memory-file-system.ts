@@ -5,8 +5,8 @@
  * written before it was *called*. The test controls when writes and syncs complete.
  */
 
-import type { FileHandle, FileStatus, FileSystem } from '../../src/core/io/platform/ports/index.js';
-import { fileSystemError, type Call } from './disk-faults.js';
+import type { FileHandle, FileStatus, FileSystem } from '../../src/core/io/platform/ports/index.ts';
+import { fileSystemError, type Call } from './disk-faults.ts';
 import {
   applyChange,
   cloneDirectory,
@@ -20,7 +20,7 @@ import {
   type DirectoryNode,
   type FileNode,
   type Node,
-} from './memory-tree.js';
+} from './memory-tree.ts';
 
 export class MemoryFileSystem implements FileSystem {
   readonly changes: Change[] = [];

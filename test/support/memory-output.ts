@@ -2,7 +2,7 @@
  * An Output that writes to memory, for tests of what a command prints.
  */
 
-import { Output } from '../../src/cli/terminal/output.js';
+import { Output } from '../../src/cli/terminal/output.ts';
 
 interface MemoryOutputOptions {
   readonly isJson?: boolean;

@@ -2,9 +2,9 @@
  * The real storage on any file system, in virtual time, for tests that never wait.
  */
 
-import type { FileSystem, Scheduler } from '../../src/core/io/platform/ports/index.js';
-import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
-import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.js';
+import type { FileSystem, Scheduler } from '../../src/core/io/platform/ports/index.ts';
+import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
+import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
 
 export const IDENTITY = { clusterId: '00112233445566778899aabbccddeeff', pid: 1 };
 

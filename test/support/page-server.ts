@@ -7,11 +7,11 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/core/services/dashboard/guard.js';
-import type { KeyPage } from '../../src/core/services/dashboard/key-listing.js';
-import type { ActionRecord, Scene } from '../../src/core/services/dashboard/scene.js';
-import { LISTING } from './made-up-keys.js';
-import { actionOf } from './made-up-scenes.js';
+import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/core/services/dashboard/guard.ts';
+import type { KeyPage } from '../../src/core/services/dashboard/key-listing.ts';
+import type { ActionRecord, Scene } from '../../src/core/services/dashboard/scene.ts';
+import { LISTING } from './made-up-keys.ts';
+import { actionOf } from './made-up-scenes.ts';
 
 const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '/': ['index.html', 'text/html; charset=utf-8'],

@@ -17,7 +17,7 @@ import {
   type FileNode,
   type NameChange,
   type Node,
-} from './memory-tree.js';
+} from './memory-tree.ts';
 
 const SECTOR_BYTES = 512;
 

@@ -3,8 +3,8 @@
 import {
   DEFAULT_RETURN_TIMING,
   type ReturnTiming,
-} from '../../src/core/runtime/replica/requests/return-wait.js';
-import { put, ReplicaWorld } from './replica-world.js';
+} from '../../src/core/runtime/replica/requests/return-wait.ts';
+import { put, ReplicaWorld } from './replica-world.ts';
 
 const TICK_MS = 10;
 

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 
-import type { CliResult } from './cli.js';
+import type { CliResult } from './cli.ts';
 
 /** Returns the words after `omnikv` in the first printed command whose line matches, as a shell reads them. */
 export function printedIn(

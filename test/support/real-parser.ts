@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import type { Command, Config } from '@oclif/core';
 import { normalizeArgv } from '@oclif/core/help';
 
-import { prepareArguments } from '../../src/cli/base/arguments.js';
-import { checkFlags } from '../../src/cli/base/check-flags.js';
-import { invocationOf } from '../../src/cli/base/invocation.js';
-import type { Invocation } from '../../src/core/base/advice/index.js';
+import { prepareArguments } from '../../src/cli/base/arguments.ts';
+import { checkFlags } from '../../src/cli/base/check-flags.ts';
+import { invocationOf } from '../../src/cli/base/invocation.ts';
+import type { Invocation } from '../../src/core/base/advice/index.ts';
 
 export interface Parsed {
   /** The command's name as it is typed, such as `member remove`. */

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-import { ROOT } from '../style/sources.js';
-import { cliEnvironment } from './cli.js';
+import { ROOT } from '../style/sources.ts';
+import { cliEnvironment } from './cli.ts';
 
 const builds = await import(join(ROOT, 'scripts/support/built-commit.js'));
 

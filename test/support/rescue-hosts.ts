@@ -6,10 +6,10 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { cliEnvironment, resultOf, RUN_JS, type CliResult } from './cli.js';
-import type { TempCluster } from './temp-cluster.js';
-import { until } from './until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { cliEnvironment, resultOf, RUN_JS, type CliResult } from './cli.ts';
+import type { TempCluster } from './temp-cluster.ts';
+import { until } from './until.ts';
 
 const STEPWISE = fileURLToPath(new URL('stepwise-rescue.js', import.meta.url));
 

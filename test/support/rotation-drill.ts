@@ -7,10 +7,10 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 
-import { freePorts } from '../../bench/ports.js';
-import { LONG_LOCKS, spawnLocalLoad, type JobCounter, type LocalLoad } from './job-load.js';
-import { TempCluster } from './temp-cluster.js';
-import { until } from './until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { LONG_LOCKS, spawnLocalLoad, type JobCounter, type LocalLoad } from './job-load.ts';
+import { TempCluster } from './temp-cluster.ts';
+import { until } from './until.ts';
 
 export class RotationDrill {
   readonly host: string;

@@ -2,8 +2,8 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 
-import { cliEnvironment, RUN_JS } from './cli.js';
-import { until } from './until.js';
+import { cliEnvironment, RUN_JS } from './cli.ts';
+import { until } from './until.ts';
 
 export interface RunOptions {
   readonly cwd: string;

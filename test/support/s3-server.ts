@@ -7,9 +7,9 @@ import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client
 import { execa, type ResultPromise } from 'execa';
 import { onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import type { Host } from './hosts.js';
-import { until } from './until.js';
+import { freePorts } from '../../bench/ports.ts';
+import type { Host } from './hosts.ts';
+import { until } from './until.ts';
 
 export const S3_KEYS = { accessKey: 'test-access-key', secretKey: 'test-secret-key' };
 export const BUCKET = 'acme-backups';

@@ -5,8 +5,8 @@
  * proposed after it.
  */
 
-import { Cluster, ELECTION_TIMEOUT_MS } from './cluster.js';
-import type { ClusterNode } from './cluster-node.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from './cluster.ts';
+import type { ClusterNode } from './cluster-node.ts';
 
 /** A cluster with a leader, a few decided entries and a random phase. */
 export function settledCluster(options: {

@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
 
-import { ClusterLayout } from '../../src/core/io/config/cluster-layout.js';
-import { parseFailureFile, parseRunFile } from '../../src/core/io/config/run-file.js';
-import type { FailureFile, RunFile } from '../../src/core/io/config/run-file.js';
-import { unixEndpoint } from '../../src/core/base/endpoint.js';
-import { initCluster } from '../../src/core/management/cluster/index.js';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.js';
-import { openHandle, type Client } from './handle.js';
-import { PATIENT_MS } from './patient-timeout.js';
+import { ClusterLayout } from '../../src/core/io/config/cluster-layout.ts';
+import { parseFailureFile, parseRunFile } from '../../src/core/io/config/run-file.ts';
+import type { FailureFile, RunFile } from '../../src/core/io/config/run-file.ts';
+import { unixEndpoint } from '../../src/core/base/endpoint.ts';
+import { initCluster } from '../../src/core/management/cluster/index.ts';
+import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { openHandle, type Client } from './handle.ts';
+import { PATIENT_MS } from './patient-timeout.ts';
 
 const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.cjs', import.meta.url));
 const WAIT = { timeout: 60_000, interval: 10 };

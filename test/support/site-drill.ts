@@ -4,11 +4,11 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 
-import { RUN_JS } from './cli.js';
-import { Hosts, type Host, type HostOptions } from './hosts.js';
-import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from './job-load.js';
-import { until } from './until.js';
-import { PATIENT } from './patient-timeout.js';
+import { RUN_JS } from './cli.ts';
+import { Hosts, type Host, type HostOptions } from './hosts.ts';
+import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from './job-load.ts';
+import { until } from './until.ts';
+import { PATIENT } from './patient-timeout.ts';
 
 export const PATIENCE_MS = 240_000;
 

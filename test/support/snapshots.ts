@@ -5,12 +5,12 @@
  * takes time, during which either side may crash, lose its link or remove the file.
  */
 
-import type { Configuration } from '../../src/core/base/membership.js';
-import type { SnapshotInfo, SnapshotOffer } from '../../src/core/logic/omnipaxos/model/messages.js';
-import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
-import type { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { crc32 } from '../../src/core/base/codec/checksum.js';
-import type { ClusterNode } from './cluster-node.js';
+import type { Configuration } from '../../src/core/base/membership.ts';
+import type { SnapshotInfo, SnapshotOffer } from '../../src/core/logic/omnipaxos/model/messages.ts';
+import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
+import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { crc32 } from '../../src/core/base/codec/checksum.ts';
+import type { ClusterNode } from './cluster-node.ts';
 
 export function snapshotInfo(content: readonly string[]): SnapshotInfo {
   const bytes = Buffer.from(JSON.stringify(content));

@@ -5,18 +5,18 @@
  * passes unless the test asks for it. Heartbeats are kept apart from the other messages.
  */
 
-import { ZERO_BALLOT, type Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
+import { ZERO_BALLOT, type Ballot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
 import type {
   Message,
   MessageBody,
   PromiseMessage,
-} from '../../src/core/logic/omnipaxos/model/messages.js';
+} from '../../src/core/logic/omnipaxos/model/messages.ts';
 import {
   OmniPaxos,
   type OmniPaxosOptions,
   type ProtocolEvent,
-} from '../../src/core/logic/omnipaxos/omnipaxos.js';
-import { ControlledStorage, Disk } from './controlled-storage.js';
+} from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { ControlledStorage, Disk } from './controlled-storage.ts';
 
 export type BodyKind = MessageBody<string>['kind'];
 export type BodyOf<Kind extends BodyKind> = Extract<MessageBody<string>, { kind: Kind }>;

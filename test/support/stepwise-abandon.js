@@ -7,13 +7,13 @@
 
 import { once } from 'node:events';
 
-import { abandonMembers } from '../../build/src/core/management/admin/index.js';
+import { abandonMembers } from '../../src/core/management/admin/index.ts';
 import {
   chooseCluster,
   locateCluster,
   NO_PROVISIONER,
   reach,
-} from '../../build/src/core/management/cluster/index.js';
+} from '../../src/core/management/cluster/index.ts';
 
 const [wanted, ...named] = process.argv.slice(2);
 const cluster = reach(locateCluster(chooseCluster({})));

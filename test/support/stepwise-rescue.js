@@ -10,12 +10,8 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-import {
-  completeRescue,
-  findCluster,
-  manage,
-} from '../../build/src/core/management/cluster/index.js';
-import { SurvivorRescue } from '../../build/src/core/tools/rescue/index.js';
+import { completeRescue, findCluster, manage } from '../../src/core/management/cluster/index.ts';
+import { SurvivorRescue } from '../../src/core/tools/rescue/index.ts';
 
 const [wanted, given = '{}'] = process.argv.slice(2);
 const directory = process.cwd();

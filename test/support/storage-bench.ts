@@ -2,16 +2,16 @@
  * A persistent log on a disk in memory, with everything in the hands of the test.
  */
 
-import type { AsyncFiles } from '../../src/core/io/platform/ports/async-files.js';
-import type { Random, Scheduler, SyncPace } from '../../src/core/io/platform/ports/index.js';
-import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.js';
+import type { AsyncFiles } from '../../src/core/io/platform/ports/async-files.ts';
+import type { Random, Scheduler, SyncPace } from '../../src/core/io/platform/ports/index.ts';
+import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
 import type {
   LogOptionFields,
   PersistentStorageOptions,
   StorageIdentity,
-} from '../../src/core/io/storage/index.js';
-import { MemoryFileSystem } from './memory-file-system.js';
-import { MemoryGuard } from './memory-guard.js';
+} from '../../src/core/io/storage/index.ts';
+import { MemoryFileSystem } from './memory-file-system.ts';
+import { MemoryGuard } from './memory-guard.ts';
 
 export const CLUSTER_ID = '00112233445566778899aabbccddeeff';
 export const DATA_PATH = '/data';

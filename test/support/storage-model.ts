@@ -7,8 +7,8 @@
 import type {
   StorageBatch,
   StoredState,
-} from '../../src/core/logic/omnipaxos/model/storage-port.js';
-import { applyBatch, EMPTY_STATE } from '../../src/core/io/storage/format/stored-state.js';
+} from '../../src/core/logic/omnipaxos/model/storage-port.ts';
+import { applyBatch, EMPTY_STATE } from '../../src/core/io/storage/format/stored-state.ts';
 
 export interface LogState {
   readonly state: StoredState;

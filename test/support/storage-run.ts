@@ -6,21 +6,21 @@
  * durable. `wrap` breaks the file system on purpose, and such a run must fail.
  */
 
-import { OmnikvError } from '../../src/core/base/errors.js';
-import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.js';
-import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.js';
-import type { FileSystem } from '../../src/core/io/platform/ports/index.js';
-import { SimulatedDisk } from '../../src/core/tools/simulator/disk/simulated-disk.js';
-import type { DiskEvent } from '../../src/core/tools/simulator/disk/faults.js';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.js';
-import type { DiskPlan } from '../../src/core/tools/simulator/base/plan.js';
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import { createDataDirectory, type PersistentStorage } from '../../src/core/io/storage/index.js';
-import { isDataAbsent } from '../../src/core/io/storage/directory/data-directory.js';
-import { beforeEveryCall } from './broken-file-systems.js';
-import { drawDiskPlan } from './disk-bench.js';
-import { IDENTITY, openStorage } from './open-storage.js';
-import { StorageModel, type LogState } from './storage-model.js';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
+import type { FileSystem } from '../../src/core/io/platform/ports/index.ts';
+import { SimulatedDisk } from '../../src/core/tools/simulator/disk/simulated-disk.ts';
+import type { DiskEvent } from '../../src/core/tools/simulator/disk/faults.ts';
+import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
+import type { DiskPlan } from '../../src/core/tools/simulator/base/plan.ts';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { createDataDirectory, type PersistentStorage } from '../../src/core/io/storage/index.ts';
+import { isDataAbsent } from '../../src/core/io/storage/directory/data-directory.ts';
+import { beforeEveryCall } from './broken-file-systems.ts';
+import { drawDiskPlan } from './disk-bench.ts';
+import { IDENTITY, openStorage } from './open-storage.ts';
+import { StorageModel, type LogState } from './storage-model.ts';
 
 const PATH = '/data/node1';
 

@@ -10,10 +10,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { processesOf } from '../../scripts/support/processes.js';
-import { envelopeOf, runCli } from './cli.js';
-import type { CliOptions, CliResult, Envelope } from './cli.js';
-import { patiently } from './patient-timeout.js';
-import { until } from './until.js';
+import { envelopeOf, runCli } from './cli.ts';
+import type { CliOptions, CliResult, Envelope } from './cli.ts';
+import { patiently } from './patient-timeout.ts';
+import { until } from './until.ts';
 
 export class TempCluster {
   readonly root: string;

@@ -3,9 +3,9 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { freePorts } from '../../bench/ports.js';
-import { ROOT } from '../style/sources.js';
-import type { TempCluster } from './temp-cluster.js';
+import { freePorts } from '../../bench/ports.ts';
+import { ROOT } from '../style/sources.ts';
+import type { TempCluster } from './temp-cluster.ts';
 
 export interface TlsGateway {
   /** The same gateway by its name and by its IP address. */

@@ -5,10 +5,10 @@
  * heartbeats are shown only on request.
  */
 
-import type { Message, MessageBody } from '../../src/core/logic/omnipaxos/model/messages.js';
-import type { ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.js';
-import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.js';
-import type { Cluster } from './cluster.js';
+import type { Message, MessageBody } from '../../src/core/logic/omnipaxos/model/messages.ts';
+import type { ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.ts';
+import type { Cluster } from './cluster.ts';
 
 /** An event has no receivers, and may belong to several nodes. */
 interface Line {

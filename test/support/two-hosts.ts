@@ -1,8 +1,8 @@
 /** A cluster of two nodes in two directories, which tests turn into two clusters. */
 
-import { freePorts } from '../../bench/ports.js';
-import { TempCluster } from './temp-cluster.js';
-import { until } from './until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { TempCluster } from './temp-cluster.ts';
+import { until } from './until.ts';
 
 export class TwoHosts {
   readonly db1 = new TempCluster();

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { until } from './until.js';
+import { ROOT } from '../style/sources.ts';
+import { until } from './until.ts';
 
 export class TypedProgram {
   readonly exited: Promise<unknown[]>;

@@ -3,11 +3,11 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 
-import { commandLine } from '../../src/core/base/text.js';
-import { cliEnvironment, RUN_JS } from './cli.js';
-import { patiently } from './patient-timeout.js';
-import type { TempCluster } from './temp-cluster.js';
-import { until } from './until.js';
+import { commandLine } from '../../src/core/base/text.ts';
+import { cliEnvironment, RUN_JS } from './cli.ts';
+import { patiently } from './patient-timeout.ts';
+import type { TempCluster } from './temp-cluster.ts';
+import { until } from './until.ts';
 
 /**
  * Runs a command on a terminal, where both of its streams arrive as `stdout`. `meanwhile` runs while

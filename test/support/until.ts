@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { sweep } from './sweep.js';
+import { sweep } from './sweep.ts';
 
 /**
  * Shorter than a test's timeout, so that the error can say what was awaited. In a whole sweep, the

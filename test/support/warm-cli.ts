@@ -7,7 +7,7 @@
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { CliResult } from './cli.js';
+import type { CliResult } from './cli.ts';
 
 const HOST = fileURLToPath(new URL('warm-cli-host.js', import.meta.url));
 /** As many as there are cores to use. */

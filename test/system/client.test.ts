@@ -5,9 +5,9 @@
 import { mkdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { connect } from '../../src/core/entry-points/api/index.js';
-import { Examples } from '../support/examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { connect } from '../../src/core/entry-points/api/index.ts';
+import { Examples } from '../support/examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const SHARING = `
     import { connect, type Entry } from 'omnikv/client';

@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { ROOT } from '../style/sources.js';
+import { ROOT } from '../style/sources.ts';
 
 it.each([
   ['docs/reference/commands.md', 'scripts/command-guide.js'],

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 
-import { systemKind } from '../../src/core/io/platform/system.js';
-import { ServerCluster } from '../support/server-process.js';
+import { systemKind } from '../../src/core/io/platform/system.ts';
+import { ServerCluster } from '../support/server-process.ts';
 
 const canTrace = spawnSync('strace', ['-f', '-o', '/dev/null', 'true']).status === 0;
 if (!canTrace) process.stdout.write('left out: the order of system calls needs strace\n');

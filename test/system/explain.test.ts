@@ -3,9 +3,9 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { readGlossary } from '../../src/cli/glossary.js';
-import { ERROR_IDS } from '../../src/core/base/errors.js';
-import { envelopeOf, runCli, type CliResult } from '../support/cli.js';
+import { readGlossary } from '../../src/cli/glossary.ts';
+import { ERROR_IDS } from '../../src/core/base/errors.ts';
+import { envelopeOf, runCli, type CliResult } from '../support/cli.ts';
 
 async function explain(...args: readonly string[]): Promise<CliResult> {
   return await runCli(['explain', ...args], { process: 'shared' });

@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { withoutProgress } from '../support/cli.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { withoutProgress } from '../support/cli.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster('first');
 afterAll(async () => await cluster.dispose());

@@ -4,7 +4,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TempCluster } from '../support/temp-cluster.js';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const MAX_U64 = '18446744073709551615';
 const cluster = new TempCluster();

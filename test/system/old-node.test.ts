@@ -4,10 +4,10 @@ import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { execa, execaNode } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../src/core/base/errors.js';
-import { packagePath } from '../../src/core/base/package-path.js';
-import { OLDEST_NODE } from '../../src/core/io/platform/node/node-version.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { OmnikvError } from '../../src/core/base/errors.ts';
+import { packagePath } from '../../src/core/base/package-path.ts';
+import { OLDEST_NODE } from '../../src/core/io/platform/node/node-version.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 const CODE = 'OMNIKV_UNSUPPORTED_PLATFORM';
 const STATUS = new OmnikvError(CODE, '').exit;

@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { consoleExamples, expectExample } from '../support/console-examples.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { consoleExamples, expectExample } from '../support/console-examples.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 describe('README.md', () => {
   // Each command gets a process of its own, as it does for a user.

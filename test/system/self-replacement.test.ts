@@ -4,12 +4,12 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { freePorts } from '../../bench/ports.js';
-import { connect } from '../../src/core/entry-points/api/index.js';
-import { readProcessStat } from '../../src/core/io/platform/linux/processes.js';
-import { DamagedHosts, HOSTS } from '../support/damaged-hosts.js';
-import type { RunProcess } from '../support/run-process.js';
-import { until } from '../support/until.js';
+import { freePorts } from '../../bench/ports.ts';
+import { connect } from '../../src/core/entry-points/api/index.ts';
+import { readProcessStat } from '../../src/core/io/platform/linux/processes.ts';
+import { DamagedHosts, HOSTS } from '../support/damaged-hosts.ts';
+import type { RunProcess } from '../support/run-process.ts';
+import { until } from '../support/until.ts';
 
 const hosts = new DamagedHosts();
 const { root } = hosts;

@@ -14,9 +14,9 @@ import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import type { Value } from '../../src/core/logic/kv/model/value.js';
-import { systemKind } from '../../src/core/io/platform/system.js';
-import { ServerCluster } from '../support/server-process.js';
+import type { Value } from '../../src/core/logic/kv/model/value.ts';
+import { systemKind } from '../../src/core/io/platform/system.ts';
+import { ServerCluster } from '../support/server-process.ts';
 
 let directory = '';
 let cluster: ServerCluster;

@@ -1,8 +1,8 @@
 /** The basic workflow on real processes, real sockets and a real disk, from init to recover. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TempCluster } from '../support/temp-cluster.js';
-import { until } from '../support/until.js';
+import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 interface NodeJson {
   readonly pid: number;

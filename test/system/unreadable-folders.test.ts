@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { cliEnvironment, RUN_JS } from '../support/cli.js';
-import { patiently } from '../support/patient-timeout.js';
-import { TempCluster } from '../support/temp-cluster.js';
+import { cliEnvironment, RUN_JS } from '../support/cli.ts';
+import { patiently } from '../support/patient-timeout.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 
 /** Root can read any directory, unless it gives up these capabilities. */
 const LIMITED =

@@ -7,9 +7,9 @@ import { execa } from 'execa';
 import { Redis } from 'ioredis';
 import { afterEach } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { until } from '../support/until.js';
-import { Machine } from './machine.js';
+import { ROOT } from '../style/sources.ts';
+import { until } from '../support/until.ts';
+import { Machine } from './machine.ts';
 
 /** The default timeouts of commands are too short for an emulated CPU on a busy host. */
 export const LONG_TIMEOUT = '--timeout 5m';

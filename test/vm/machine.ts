@@ -8,9 +8,9 @@ import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { execa, type ResultPromise } from 'execa';
 
-import { until } from '../support/until.js';
-import { baseImage } from './base-image.js';
-import { Drive } from './drive.js';
+import { until } from '../support/until.ts';
+import { baseImage } from './base-image.ts';
+import { Drive } from './drive.ts';
 
 const GUEST_FILES = join(import.meta.dirname, 'guest');
 const KERNEL_FLAGS = [

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { Deployment, guideScript } from './deployment.js';
+import { ROOT } from '../style/sources.ts';
+import { Deployment, guideScript } from './deployment.ts';
 
 const LIMIT_BYTES = 512 * 2 ** 20;
 const GROUP = '/sys/fs/cgroup/db.slice';

@@ -3,10 +3,10 @@
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { ROOT } from '../style/sources.js';
-import { Deployment, guideScript } from './deployment.js';
-import { Ledger } from './ledger.js';
-import { cutUnderLoad, drawCut } from './power-cuts.js';
+import { ROOT } from '../style/sources.ts';
+import { Deployment, guideScript } from './deployment.ts';
+import { Ledger } from './ledger.ts';
+import { cutUnderLoad, drawCut } from './power-cuts.ts';
 
 const CUT_COUNT = Number(process.env.OMNIKV_VM_CUTS ?? 20);
 const CONFIG = '/var/lib/omnikv/config/node1.toml';

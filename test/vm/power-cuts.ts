@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.js';
-import type { Deployment } from './deployment.js';
-import type { Ledger } from './ledger.js';
+import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { Deployment } from './deployment.ts';
+import type { Ledger } from './ledger.ts';
 
 /** Time for an acknowledgement that wrongly did not wait for the flush to reach the host. */
 const STALL_MS = 300;

@@ -9,11 +9,11 @@ import type { Redis } from 'ioredis';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { CACHE } from './base-image.js';
-import { ROOT } from '../style/sources.js';
-import { Deployment, guideScript, LONG_TIMEOUT } from './deployment.js';
-import { Ledger } from './ledger.js';
-import { cutUnderLoad, drawCut } from './power-cuts.js';
+import { CACHE } from './base-image.ts';
+import { ROOT } from '../style/sources.ts';
+import { Deployment, guideScript, LONG_TIMEOUT } from './deployment.ts';
+import { Ledger } from './ledger.ts';
+import { cutUnderLoad, drawCut } from './power-cuts.ts';
 
 const RELEASE = '2967d4785d1750a03bec9263626832abe432fd39';
 const RELEASE_CHECKOUT = join(CACHE, 'omnikv-builds', RELEASE);

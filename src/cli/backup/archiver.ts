@@ -3,10 +3,10 @@
  * from its nodes (Y64). If the directory is left without a working archiver, the command fails afterwards.
  */
 
-import { advice, launch, omnikv, startNodes, type Advice } from '../../core/base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
-import type { BackupConfig } from '../../core/io/config/backup-config.js';
+import { advice, launch, omnikv, startNodes, type Advice } from '../../core/base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
+import type { BackupConfig } from '../../core/io/config/backup-config.ts';
 import {
   awaitArchiver,
   configuredLocation,
@@ -19,11 +19,11 @@ import {
   type Cluster,
   type StartedArchiver,
   type StopReport,
-} from '../../core/management/cluster/index.js';
-import type { Choice } from '../base/process-choice.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
-import { checkStoppedArchive, type StoppedArchive } from './stopped-archive.js';
+} from '../../core/management/cluster/index.ts';
+import type { Choice } from '../base/process-choice.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
+import { checkStoppedArchive, type StoppedArchive } from './stopped-archive.ts';
 
 export interface ArchiverStart {
   /** The settings of `--backup`. */
@@ -111,7 +111,7 @@ async function turnOn(
   flags: BackupConfig,
   start: ArchiverStart,
 ): Promise<StartedArchiver> {
-  const { prepareBackup } = await import('./backup-settings.js');
+  const { prepareBackup } = await import('./backup-settings.ts');
   const old = await configuredLocation(cluster);
   const running = await findArchiver(cluster);
   const change = await runStep(output, CHECKING, () =>
@@ -156,7 +156,7 @@ async function startAndAwait(
   // `turnOn` has tried changed settings before it stored them.
   const isTried = flags !== undefined && isRestart;
   if (running !== undefined && !isTried && (isFailing ? running.hasInheritedSecret : isRestart)) {
-    const { requireReplaceable } = await import('./backup-settings.js');
+    const { requireReplaceable } = await import('./backup-settings.ts');
     await runStep(output, CHECKING, () => requireReplaceable(cluster, running));
   }
   const waitMs = namesBackup ? timeoutMs : BRIEF_WAIT_MS;

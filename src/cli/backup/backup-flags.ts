@@ -1,8 +1,8 @@
 /** The flags with which `init`, `start` and `run` turn the backup on. */
 
 import { string } from '@oclif/core/flags';
-import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import type { BackupConfig } from '../../core/io/config/backup-config.js';
+import { workingDirectory } from '../../core/io/platform/surroundings.ts';
+import type { BackupConfig } from '../../core/io/config/backup-config.ts';
 
 type BackupFlags = Readonly<Record<keyof ReturnType<typeof backupFlags>, string | undefined>>;
 
@@ -23,7 +23,7 @@ export function backupFlags() {
 /** Checks only the syntax, and resolves to undefined without `--backup`. */
 export async function backupOfFlags(flags: BackupFlags): Promise<BackupConfig | undefined> {
   if (flags.backup === undefined) return undefined;
-  const { readBackupFlags } = await import('../../core/io/config/backup-config.js');
+  const { readBackupFlags } = await import('../../core/io/config/backup-config.ts');
   const flag = (name: keyof BackupFlags) => [name, flags[name]] as const;
   const given = {
     location: flag('backup'),

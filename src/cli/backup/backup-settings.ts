@@ -2,34 +2,34 @@
 
 import { isDeepStrictEqual } from 'node:util';
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import { readBackupConfig, type BackupConfig } from '../../core/io/config/backup-config.js';
-import { endpointIn } from '../../core/io/config/bucket-variables.js';
-import { requireOwner } from '../../core/io/platform/node/ownership.js';
-import { runTrial } from '../../core/management/cluster/archiver/archiver-trial.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import { readBackupConfig, type BackupConfig } from '../../core/io/config/backup-config.ts';
+import { endpointIn } from '../../core/io/config/bucket-variables.ts';
+import { requireOwner } from '../../core/io/platform/node/ownership.ts';
+import { runTrial } from '../../core/management/cluster/archiver/archiver-trial.ts';
 import {
   storeBackupConfig,
   withBackupFlags,
-} from '../../core/management/cluster/archiver/backup-setup.js';
-import type { ArchiverRecord } from '../../core/management/cluster/directory/archiver-record.js';
-import type { Place } from '../../core/management/cluster/directory/find-cluster.js';
+} from '../../core/management/cluster/archiver/backup-setup.ts';
+import type { ArchiverRecord } from '../../core/management/cluster/directory/archiver-record.ts';
+import type { Place } from '../../core/management/cluster/directory/find-cluster.ts';
 import {
   configuredLocation,
   isBackupConfigured,
   ownerOf,
   stopArchiver,
   type Cluster,
-} from '../../core/management/cluster/index.js';
-import { readBackupAccess, setVariables } from '../../core/tools/archive/index.js';
-import { requireAnswer } from '../../core/tools/files/index.js';
+} from '../../core/management/cluster/index.ts';
+import { readBackupAccess, setVariables } from '../../core/tools/archive/index.ts';
+import { requireAnswer } from '../../core/tools/files/index.ts';
 import {
   isBucketUrl,
   resolveLocation,
   type EncryptionKey,
-} from '../../core/tools/object-store/index.js';
-import { guardArchive } from '../base/publish-guard.js';
-import type { Output } from '../terminal/output.js';
+} from '../../core/tools/object-store/index.ts';
+import { guardArchive } from '../base/publish-guard.ts';
+import type { Output } from '../terminal/output.ts';
 
 export interface BackupChange {
   /** Returns false if the file has these settings already. */

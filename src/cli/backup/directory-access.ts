@@ -2,25 +2,25 @@
 
 import { resolve } from 'node:path';
 
-import { advice, again, type Advice } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import type { BackupConfig } from '../../core/io/config/backup-config.js';
-import { endpointIn } from '../../core/io/config/bucket-variables.js';
-import { ClusterLayout } from '../../core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../core/io/platform/node/node-file-system.js';
-import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import { homeOf, isBackupConfigured, locateCluster } from '../../core/management/cluster/index.js';
-import { requireAnswer } from '../../core/tools/files/index.js';
+import { advice, again, type Advice } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import type { BackupConfig } from '../../core/io/config/backup-config.ts';
+import { endpointIn } from '../../core/io/config/bucket-variables.ts';
+import { ClusterLayout } from '../../core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../core/io/platform/node/node-file-system.ts';
+import { workingDirectory } from '../../core/io/platform/surroundings.ts';
+import { homeOf, isBackupConfigured, locateCluster } from '../../core/management/cluster/index.ts';
+import { requireAnswer } from '../../core/tools/files/index.ts';
 import {
   isBucketUrl,
   readKeyFiles,
   requireKeyFor,
   type EncryptionKey,
   type ReadingKey,
-} from '../../core/tools/object-store/index.js';
-import type { DirectoryFlags } from '../base/cluster-command.js';
-import type { KeyFileFlags } from '../base/key-file-flag.js';
-import type { Output } from '../terminal/output.js';
+} from '../../core/tools/object-store/index.ts';
+import type { DirectoryFlags } from '../base/cluster-command.ts';
+import type { KeyFileFlags } from '../base/key-file-flag.ts';
+import type { Output } from '../terminal/output.ts';
 
 /** The directory that --dir names, and then the cluster in which the command runs, whose backup it may be reading. */
 export function nearbyDirectories({ dir }: DirectoryFlags): ClusterLayout[] {
@@ -41,7 +41,7 @@ export async function backupSettingsOf(
   layout: ClusterLayout | undefined,
 ): Promise<BackupConfig | undefined> {
   if (layout === undefined || !isBackupConfigured({ layout, fileSystem })) return undefined;
-  const { readBackupConfig } = await import('../../core/io/config/backup-config.js');
+  const { readBackupConfig } = await import('../../core/io/config/backup-config.ts');
   return readBackupConfig({ layout, fileSystem });
 }
 
@@ -102,7 +102,7 @@ export async function reachOwnBucket(
   name: string | undefined,
 ): Promise<void> {
   if (name === undefined || !isBucketUrl(name) || endpointIn(process.env) !== undefined) return;
-  const { borrowBackupAccess } = await import('./backup-settings.js');
+  const { borrowBackupAccess } = await import('./backup-settings.ts');
   const hasCredentials = Boolean(process.env.AWS_ACCESS_KEY_ID ?? process.env.AWS_PROFILE);
   const omitted = hasCredentials
     ? (['keyFile', 'credentialsFile'] as const)

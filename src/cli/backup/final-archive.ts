@@ -1,11 +1,11 @@
 /** Lets the archive get the last writes before `destroy` removes the nodes, and tells whether it has (Y70). */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { nowMs, sleep } from '../../core/io/platform/node/real-time.js';
-import type { NodeStatus } from '../../core/logic/wire/node-status.js';
-import { nodesThatAre } from '../../core/management/admin/index.js';
-import { savedReportsOf } from '../../core/management/cluster/archiver/archive-writer.js';
-import { readArchiverRecord } from '../../core/management/cluster/directory/archiver-record.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { nowMs, sleep } from '../../core/io/platform/node/real-time.ts';
+import type { NodeStatus } from '../../core/logic/wire/node-status.ts';
+import { nodesThatAre } from '../../core/management/admin/index.ts';
+import { savedReportsOf } from '../../core/management/cluster/archiver/archive-writer.ts';
+import { readArchiverRecord } from '../../core/management/cluster/directory/archiver-record.ts';
 import {
   awaitArchiver,
   configuredLocation,
@@ -16,9 +16,9 @@ import {
   startArchiver,
   type LocalCluster,
   type StopReport,
-} from '../../core/management/cluster/index.js';
-import { hasQuorum } from '../../core/management/cluster/with-credential.js';
-import { checkStoppedArchive, countLaterWrites } from './stopped-archive.js';
+} from '../../core/management/cluster/index.ts';
+import { hasQuorum } from '../../core/management/cluster/with-credential.ts';
+import { checkStoppedArchive, countLaterWrites } from './stopped-archive.ts';
 
 /** A slower archive costs only the disk space of the data that is moved aside. */
 const CATCH_UP_MS = 60_000;

@@ -1,20 +1,20 @@
 /** `--force` keeps `config/backup.toml`, but only a restore over the archived cluster continues that archive (Y69). */
 
-import { advice, launch, omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { readBackupConfig } from '../../core/io/config/backup-config.js';
+import { advice, launch, omnikv } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { readBackupConfig } from '../../core/io/config/backup-config.ts';
 import {
   archiveRoleOf,
   savedReportsOf,
   type ArchiveRole,
-} from '../../core/management/cluster/archiver/archive-writer.js';
+} from '../../core/management/cluster/archiver/archive-writer.ts';
 import {
   findCluster,
   hasQuorum,
   identifyCluster,
   reach,
-} from '../../core/management/cluster/index.js';
-import type { Output } from '../terminal/output.js';
+} from '../../core/management/cluster/index.ts';
+import type { Output } from '../terminal/output.ts';
 
 /** Call this before the restore. Resolves to undefined unless the directory has a readable cluster with a backup. */
 export async function archiveRoleIn(directory: string): Promise<ArchiveRole | undefined> {

@@ -1,10 +1,10 @@
 /** Lets `restore --force` keep the number of nodes and the addresses of the cluster that it replaces. */
 
-import { attempt } from '../../core/base/errors.js';
-import { MAX_INIT_NODES } from '../../core/base/limits.js';
-import type { NetworkConfig } from '../../core/io/config/network-config.js';
-import { loadNodeConfig } from '../../core/io/config/node-config.js';
-import { findCluster, identifyCluster } from '../../core/management/cluster/index.js';
+import { attempt } from '../../core/base/errors.ts';
+import { MAX_INIT_NODES } from '../../core/base/limits.ts';
+import type { NetworkConfig } from '../../core/io/config/network-config.ts';
+import { loadNodeConfig } from '../../core/io/config/node-config.ts';
+import { findCluster, identifyCluster } from '../../core/management/cluster/index.ts';
 
 export interface Shape {
   readonly nodeCount?: number;

@@ -6,17 +6,17 @@
  * archive, which may be on a dead mount, and relies on the archiver's last listing instead (Y64).
  */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { reportsOf } from '../../core/management/cluster/archiver/archive-writer.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { reportsOf } from '../../core/management/cluster/archiver/archive-writer.ts';
 import {
   readArchiverRecord,
   type ArchiverRecord,
-} from '../../core/management/cluster/directory/archiver-record.js';
+} from '../../core/management/cluster/directory/archiver-record.ts';
 import {
   configuredLocation,
   type Cluster,
   type StopReport,
-} from '../../core/management/cluster/index.js';
+} from '../../core/management/cluster/index.ts';
 
 const READ_LOGS_MS = 5_000;
 
@@ -70,8 +70,8 @@ export async function countLaterWrites(
   { nodes }: StopReport,
   fromIdx: number,
 ): Promise<number | undefined> {
-  const { countEntriesFrom } = await import('../../core/tools/backup/node-source.js');
-  const { mayChangeData } = await import('../../core/tools/archive/model/changes-data.js');
+  const { countEntriesFrom } = await import('../../core/tools/backup/node-source.ts');
+  const { mayChangeData } = await import('../../core/tools/archive/model/changes-data.ts');
   const options = { matches: mayChangeData, signal: AbortSignal.timeout(READ_LOGS_MS) };
   // A node that was down has no later write, and may have lost its files.
   const ran = nodes.filter(({ outcome }) => outcome !== 'alreadyDown');

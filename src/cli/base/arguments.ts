@@ -4,8 +4,8 @@
  * Arguments after `--` are never changed, because a key or a value there may look like a flag.
  */
 
-import { withoutAlias } from './alias.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { withoutAlias } from './alias.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 
 /**
  * Rewrites `omnikv help put` as `omnikv put --help`, expands the alias `txn`, and moves a

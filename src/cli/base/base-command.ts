@@ -10,18 +10,18 @@
 
 import { Command } from '@oclif/core/command';
 import { boolean, string } from '@oclif/core/flags';
-import { EXIT, OmnikvError } from '../../core/base/errors.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { givenDirectory, givenUrl, wantsJson } from './arguments.js';
-import { commandBegins } from '../terminal/end-process.js';
-import type { Effect } from '../terminal/end-process.js';
-import { Interruption } from '../terminal/interruption.js';
-import { Output, type JsonObject } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
-import { toOmnikvError } from './to-omnikv-error.js';
-import { checkFlags } from './check-flags.js';
-import { withDevHint } from './other-words.js';
-import { invocationOf } from './invocation.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { givenDirectory, givenUrl, wantsJson } from './arguments.ts';
+import { commandBegins } from '../terminal/end-process.ts';
+import type { Effect } from '../terminal/end-process.ts';
+import { Interruption } from '../terminal/interruption.ts';
+import { Output, type JsonObject } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
+import { toOmnikvError } from './to-omnikv-error.ts';
+import { checkFlags } from './check-flags.ts';
+import { withDevHint } from './other-words.ts';
+import { invocationOf } from './invocation.ts';
 
 export abstract class BaseCommand extends Command {
   /**

@@ -1,13 +1,13 @@
 /** The flags of every command that can write to a bucket. */
 
 import { option, string } from '@oclif/core/flags';
-import { OmnikvError } from '../../core/base/errors.js';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   isBucketUrl,
   serverEncryption,
   SSE_KINDS,
   SSE_VARIABLES,
-} from '../../core/tools/object-store/index.js';
+} from '../../core/tools/object-store/index.ts';
 
 export interface BucketFlags {
   readonly sse?: string | undefined;

@@ -3,8 +3,8 @@
  * to have. oclif reads `del a --json=true` as `del a --json true`, which deletes the key "true".
  */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { quoteForMessage } from '../terminal/output.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 interface FlagSyntax {
   readonly type: string;

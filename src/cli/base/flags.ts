@@ -1,17 +1,17 @@
 /** Flags that several commands share. */
 
 import { boolean, custom, integer, string } from '@oclif/core/flags';
-import { omnikv } from '../../core/base/advice/index.js';
-import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   DEFAULT_START_TIMEOUT_MS,
   LONG_COMMAND_TIMEOUT_MS,
-} from '../../core/base/limits.js';
-import { parseDuration } from './units.js';
-import { parseWholeNumber } from './value-argument.js';
+} from '../../core/base/limits.ts';
+import { parseDuration } from './units.ts';
+import { parseWholeNumber } from './value-argument.ts';
 
 export const durationFlag = custom<number>({
   helpValue: 'TIME',

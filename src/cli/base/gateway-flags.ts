@@ -3,8 +3,8 @@
 import { boolean, string } from '@oclif/core/flags';
 import type { Interfaces } from '@oclif/core';
 
-import { readRedisFlags, type RedisConfig } from '../../core/io/config/redis-config.js';
-import { workingDirectory } from '../../core/io/platform/surroundings.js';
+import { readRedisFlags, type RedisConfig } from '../../core/io/config/redis-config.ts';
+import { workingDirectory } from '../../core/io/platform/surroundings.ts';
 
 /** `omnikv run` has flags of its own for the node, so those for its gateway have a prefix. */
 type Prefix = '' | 'redis-';

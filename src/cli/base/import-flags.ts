@@ -5,11 +5,11 @@
 
 import { boolean, option, string } from '@oclif/core/flags';
 import type { FlagInput, InferredFlags } from '@oclif/core/interfaces';
-import { IMPORT_FORMATS, QUOTINGS } from '../../core/tools/formats/index.js';
-import { bucketFlags } from './bucket-flags.js';
-import { databaseFlag } from './flags.js';
-import { noEncryptFlag } from './key-file-flag.js';
-import { momentFlags } from './moment-flags.js';
+import { IMPORT_FORMATS, QUOTINGS } from '../../core/tools/formats/index.ts';
+import { bucketFlags } from './bucket-flags.ts';
+import { databaseFlag } from './flags.ts';
+import { noEncryptFlag } from './key-file-flag.ts';
+import { momentFlags } from './moment-flags.ts';
 
 /** The parsed values of a group. oclif leaves a switch undefined if it is not given. */
 type ValuesOf<Group extends () => FlagInput> = Readonly<

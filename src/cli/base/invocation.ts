@@ -1,8 +1,8 @@
 /** Records how a command was called, without its secrets, so that advice can repeat the call. */
 
-import type { Invocation, TypedPart } from '../../core/base/advice/index.js';
-import { spellingsOf, splitFlag, type Syntax } from './check-flags.js';
-import { fixedTime } from './parse-time.js';
+import type { Invocation, TypedPart } from '../../core/base/advice/index.ts';
+import { spellingsOf, splitFlag, type Syntax } from './check-flags.ts';
+import { fixedTime } from './parse-time.ts';
 
 /** The arguments and flags that can be a URL. A stored value may be one too, and must stay as it is. */
 const LOCATIONS: readonly string[] = ['file', 'archive', 'url', 'save', 'output'];

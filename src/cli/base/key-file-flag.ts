@@ -1,9 +1,9 @@
 /** The flag that encrypts and decrypts backups and archives. */
 
 import { boolean, string } from '@oclif/core/flags';
-import { OmnikvError } from '../../core/base/errors.js';
-import { readKeyFile, type EncryptionKey } from '../../core/tools/object-store/index.js';
-import type { Output } from '../terminal/output.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { readKeyFile, type EncryptionKey } from '../../core/tools/object-store/index.ts';
+import type { Output } from '../terminal/output.ts';
 
 export interface KeyFileFlags {
   readonly 'key-file'?: string | undefined;

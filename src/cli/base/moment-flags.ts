@@ -1,13 +1,13 @@
 /** The flags that select a moment in an archive. */
 
 import { custom, option } from '@oclif/core/flags';
-import type { Moment } from '../../core/tools/archive/index.js';
-import { isArchiveLocation, isBucketUrl } from '../../core/tools/object-store/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { indexFlag } from './flags.js';
-import { parseTime } from './parse-time.js';
-import { usageError } from './to-omnikv-error.js';
+import type { Moment } from '../../core/tools/archive/index.ts';
+import { isArchiveLocation, isBucketUrl } from '../../core/tools/object-store/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { indexFlag } from './flags.ts';
+import { parseTime } from './parse-time.ts';
+import { usageError } from './to-omnikv-error.ts';
 
 const timeFlag = custom<number>({
   helpValue: 'TIME',

@@ -13,8 +13,8 @@ import {
   stopNodes,
   UPGRADE_NODES,
   type Advice,
-} from '../../core/base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
+} from '../../core/base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
 
 const COUNT_KEYS = advice`${omnikv`scan --keys`} | wc -l`;
 

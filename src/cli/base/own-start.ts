@@ -6,16 +6,16 @@
 
 import { existsSync } from 'node:fs';
 
-import type { Restart } from '../../core/base/companion.js';
-import { commandLine } from '../../core/base/text.js';
+import type { Restart } from '../../core/base/companion.ts';
+import { commandLine } from '../../core/base/text.ts';
 import {
   flagsFor,
   MALLOC_ENVIRONMENT,
   type Program,
-} from '../../core/io/platform/memory/start-flags.js';
-import { otherRuntime } from '../../core/io/platform/node/other-runtime.js';
-import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import { systemKind } from '../../core/io/platform/system.js';
+} from '../../core/io/platform/memory/start-flags.ts';
+import { otherRuntime } from '../../core/io/platform/node/other-runtime.ts';
+import { workingDirectory } from '../../core/io/platform/surroundings.ts';
+import { systemKind } from '../../core/io/platform/system.ts';
 
 /** Tells the new program why the node has stopped, which a file on a full disk could not. */
 const DAMAGE_VARIABLE = 'OMNIKV_INTERNAL_DAMAGE';

@@ -1,8 +1,8 @@
 /** Reads the value of --at. */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { UNIT_MS } from '../../core/base/text/quantities.js';
-import { quoteForMessage } from '../terminal/output.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { UNIT_MS } from '../../core/base/text/quantities.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 const ISO_TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/i;

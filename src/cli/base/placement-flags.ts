@@ -1,15 +1,15 @@
 /** The flags with which `init`, `join` and `run` say where a node is, and whether it should lead. */
 
 import { integer, string } from '@oclif/core/flags';
-import { OmnikvError } from '../../core/base/errors.js';
-import { DEFAULT_LEADER_ZONE_PRIORITY, MAX_PID } from '../../core/base/limits.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { DEFAULT_LEADER_ZONE_PRIORITY, MAX_PID } from '../../core/base/limits.ts';
 import {
   parseZone,
   placementToWrite,
   zoneOfEnvironment,
   type Placement,
   type PlacementFlags,
-} from '../../core/io/config/placement.js';
+} from '../../core/io/config/placement.ts';
 
 interface ParsedFlags {
   readonly zone: string | undefined;

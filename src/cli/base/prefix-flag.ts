@@ -1,10 +1,10 @@
 /** The flag `--prefix` of the commands that create a credential or a Redis user. */
 
 import { string } from '@oclif/core/flags';
-import { limitedTo, type PrefixLimit } from '../../core/logic/kv/model/access.js';
-import { withoutOverlaps } from '../../core/logic/kv/model/prefixes.js';
-import type { Output } from '../terminal/output.js';
-import { usageError } from './to-omnikv-error.js';
+import { limitedTo, type PrefixLimit } from '../../core/logic/kv/model/access.ts';
+import { withoutOverlaps } from '../../core/logic/kv/model/prefixes.ts';
+import type { Output } from '../terminal/output.ts';
+import { usageError } from './to-omnikv-error.ts';
 
 export function prefixFlag(description: string) {
   return string({

@@ -12,16 +12,16 @@ import {
   type Advice,
   type Invocation,
   type TypedPart,
-} from '../../core/base/advice/index.js';
-import { oclifFlagProblemIn, oclifMissingFlagIn } from '../../core/base/error-texts.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import { systemError } from '../../core/base/system-error.js';
-import { nearest } from '../../core/base/text.js';
-import { meantCommand } from './extra-words.js';
-import { OTHER_FLAGS } from './other-words.js';
-import { printable } from '../../core/base/text.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { withOwnerAdvice } from '../../core/io/platform/node/ownership.js';
+} from '../../core/base/advice/index.ts';
+import { oclifFlagProblemIn, oclifMissingFlagIn } from '../../core/base/error-texts.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import { systemError } from '../../core/base/system-error.ts';
+import { nearest } from '../../core/base/text.ts';
+import { meantCommand } from './extra-words.ts';
+import { OTHER_FLAGS } from './other-words.ts';
+import { printable } from '../../core/base/text.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { withOwnerAdvice } from '../../core/io/platform/node/ownership.ts';
 
 /** Describes the command whose arguments were invalid. */
 export interface CommandFacts {

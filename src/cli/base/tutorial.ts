@@ -1,4 +1,4 @@
-import { packagePath } from '../../core/base/package-path.js';
+import { packagePath } from '../../core/base/package-path.ts';
 
 /** Names the tutorial's page in this installation. */
 export function tutorialLine(): string {

@@ -12,8 +12,8 @@ import {
   omnikv,
   recoverNodes,
   startNodes,
-} from '../../core/base/advice/index.js';
-import { formatEndpoint } from '../../core/base/endpoint.js';
+} from '../../core/base/advice/index.ts';
+import { formatEndpoint } from '../../core/base/endpoint.ts';
 import {
   identityOf,
   isRemote,
@@ -21,16 +21,16 @@ import {
   type Cluster,
   type ClusterLocation,
   type RemoteCluster,
-} from '../../core/management/cluster/index.js';
+} from '../../core/management/cluster/index.ts';
 import {
   describeFailures,
   findDeadNodes,
   whoRuns,
   withFailureRemedies,
-} from '../../core/management/admin/index.js';
-import { adviceOf, OmnikvError, type ErrorId } from '../../core/base/errors.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+} from '../../core/management/admin/index.ts';
+import { adviceOf, OmnikvError, type ErrorId } from '../../core/base/errors.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
 
 const UNAVAILABLE: readonly ErrorId[] = [
   'OMNIKV_NO_QUORUM',
@@ -97,7 +97,7 @@ export async function withHostAdvice(cluster: ClusterLocation, thrown: Error): P
 
 /** The flags that give a new node the addresses and the zone in the file of this host's node. */
 async function joinFlagsOf({ fileSystem, layout, pids }: Cluster): Promise<readonly string[]> {
-  const { loadNodeConfig } = await import('../../core/io/config/node-config.js');
+  const { loadNodeConfig } = await import('../../core/io/config/node-config.ts');
   const { network, zone } =
     ifReadable(() => loadNodeConfig({ fileSystem, layout, pid: pids[0]! })) ?? {};
   if (network === undefined) return ['--listen', 'HOST'];

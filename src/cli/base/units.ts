@@ -3,10 +3,10 @@
  * would be a guess.
  */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../core/base/text/quantities.js';
-import { MAX_TTL_MS } from '../../core/logic/kv/model/format-constants.js';
-import { quoteForMessage } from '../terminal/output.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../core/base/text/quantities.ts';
+import { MAX_TTL_MS } from '../../core/logic/kv/model/format-constants.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 /** The exact form of a positive whole number, in the largest unit that divides it. */
 function formatQuantity(quantity: number, units: Units): string {

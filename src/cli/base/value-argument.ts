@@ -6,11 +6,11 @@
  * malformed or too large is rejected here, before anything is sent (R5).
  */
 
-import { MAX_U64, checkValue, parseU64 } from '../../core/runtime/client/index.js';
-import type { Value } from '../../core/runtime/client/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { MAX_PID } from '../../core/base/limits.js';
-import { quoteForMessage } from '../terminal/output.js';
+import { MAX_U64, checkValue, parseU64 } from '../../core/runtime/client/index.ts';
+import type { Value } from '../../core/runtime/client/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { MAX_PID } from '../../core/base/limits.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 /** A canonical decimal integer. Leading zeros are excluded because they would not read back. */
 const DIGITS = /^(?:0|[1-9]\d*)$/;

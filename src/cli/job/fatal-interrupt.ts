@@ -1,5 +1,5 @@
-import { dieOfInterrupt } from '../terminal/end-process.js';
-import type { ProcessEnd } from './supervised-job.js';
+import { dieOfInterrupt } from '../terminal/end-process.ts';
+import type { ProcessEnd } from './supervised-job.ts';
 
 /** Makes a command that runs a job die of a Ctrl-C that has killed the job, or has come before its start. */
 export class FatalInterrupt {

@@ -9,9 +9,9 @@
 
 import { once } from 'node:events';
 
-import { spawn } from '../../core/io/platform/node/without-execa.js';
-import { deferredProgram, EXEC_PROGRAM } from '../../core/io/platform/programs/own-programs.js';
-import type { Job } from './job-processes.js';
+import { spawn } from '../../core/io/platform/node/without-execa.ts';
+import { deferredProgram, EXEC_PROGRAM } from '../../core/io/platform/programs/own-programs.ts';
+import type { Job } from './job-processes.ts';
 
 /** The paths are variables, so that `pkill -f omnikv` does not match the shell. */
 const SCRIPT = `trap '' HUP INT TERM

@@ -11,22 +11,22 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 
-import { spawn, type ChildProcess } from '../../core/io/platform/node/without-execa.js';
-import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
-import { realPorts } from '../../core/runtime/client/real-ports.js';
-import { machine } from '../../core/io/platform/machine.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { systemError } from '../../core/base/system-error.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { GroupWitness } from './group-witness.js';
-import { spawnGuard, type JobGuard } from './job-guard.js';
+import { spawn, type ChildProcess } from '../../core/io/platform/node/without-execa.ts';
+import { Alarm } from '../../core/runtime/client/coordination/alarm.ts';
+import { realPorts } from '../../core/runtime/client/real-ports.ts';
+import { machine } from '../../core/io/platform/machine.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { systemError } from '../../core/base/system-error.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { GroupWitness } from './group-witness.ts';
+import { spawnGuard, type JobGuard } from './job-guard.ts';
 import {
   describeSharedGroup,
   JobProcesses,
   JOBS_VARIABLE,
   sendSignal,
   type Job,
-} from './job-processes.js';
+} from './job-processes.ts';
 
 const STOPPING = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 const INFORMING = ['SIGUSR1', 'SIGUSR2'] as const;

@@ -7,26 +7,26 @@
  * the others are reported as not sent.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { readFromStart, rejectOtherKind, type Input } from '../../core/tools/files/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { readFromStart, rejectOtherKind, type Input } from '../../core/tools/files/index.ts';
 import {
   cutExportError,
   describeShortfall,
   type Shortfall,
-} from '../../core/tools/formats/export-fields.js';
-import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.js';
-import { countFlag, longTimeoutFlag } from '../base/flags.js';
-import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
-import { BatchRun, type BatchLine } from './batch-run.js';
-import { ExportedPuts } from './exported-puts.js';
-import { MAX_LINE_BYTES, readLines } from './line-reader.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import type { KeyOperation } from '../verbs/index.js';
-import { runOperation, type Outcome } from './operation-outcome.js';
-import { ScanCheck } from './skipped-keys.js';
-import { StoreCommand, type StoreFlags } from './store-command.js';
-import { ExportedLines, openUncutExport } from './whole-export.js';
+} from '../../core/tools/formats/export-fields.ts';
+import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.ts';
+import { countFlag, longTimeoutFlag } from '../base/flags.ts';
+import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.ts';
+import { BatchRun, type BatchLine } from './batch-run.ts';
+import { ExportedPuts } from './exported-puts.ts';
+import { MAX_LINE_BYTES, readLines } from './line-reader.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import type { KeyOperation } from '../verbs/index.ts';
+import { runOperation, type Outcome } from './operation-outcome.ts';
+import { ScanCheck } from './skipped-keys.ts';
+import { StoreCommand, type StoreFlags } from './store-command.ts';
+import { ExportedLines, openUncutExport } from './whole-export.ts';
 
 export interface BatchFlags extends StoreFlags {
   readonly concurrency: number;

@@ -9,17 +9,17 @@
  * results are all bounded (R1), which applies backpressure to the input.
  */
 
-import { EXIT, OmnikvError } from '../../core/base/errors.js';
-import { valueSizeBytes } from '../../core/logic/kv/model/value.js';
-import { MAX_VALUE_BYTES } from '../../core/base/limits.js';
-import type { ParsedOperation } from '../verbs/operation-line.js';
-import { outcomeToJson } from './operation-outcome.js';
-import type { Outcome } from './operation-outcome.js';
-import { OutcomeTally } from './outcome-tally.js';
-import { toJson } from '../terminal/output.js';
-import type { JsonObject } from '../terminal/output.js';
-import { keysOf, verbOf, type KeyOperation } from '../verbs/index.js';
-import type { Answer } from '../syntax/verb.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.ts';
+import { valueSizeBytes } from '../../core/logic/kv/model/value.ts';
+import { MAX_VALUE_BYTES } from '../../core/base/limits.ts';
+import type { ParsedOperation } from '../verbs/operation-line.ts';
+import { outcomeToJson } from './operation-outcome.ts';
+import type { Outcome } from './operation-outcome.ts';
+import { OutcomeTally } from './outcome-tally.ts';
+import { toJson } from '../terminal/output.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { keysOf, verbOf, type KeyOperation } from '../verbs/index.ts';
+import type { Answer } from '../syntax/verb.ts';
 
 export interface BatchLine {
   readonly line: number;

@@ -1,23 +1,23 @@
 /** Runs `omnikv import --compare`, which only reads. */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import type { Client, SendOptions } from '../../core/runtime/client/index.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import type { Client, SendOptions } from '../../core/runtime/client/index.ts';
 import {
   compareCopy,
   describeLibraries,
   rejectChanged,
   type ImportData,
-} from '../../core/tools/import/index.js';
+} from '../../core/tools/import/index.ts';
 import {
   clusterExchange,
   errorOfRejection,
   readLeaderClock,
   RejectionError,
-} from '../../core/tools/redis-transfer/index.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
-import { listFewKeys } from '../views/render-import.js';
-import { describeScope } from '../views/render-replacement.js';
+} from '../../core/tools/redis-transfer/index.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
+import { listFewKeys } from '../views/render-import.ts';
+import { describeScope } from '../views/render-replacement.ts';
 
 interface Compared {
   readonly answer: JsonObject;

@@ -1,17 +1,17 @@
 /** `get` and `scan` with --db, which read keys of every type through Redis commands. */
 
-import { omnikv } from '../../core/base/advice/index.js';
+import { omnikv } from '../../core/base/advice/index.ts';
 import {
   arrayOfBytes,
   bytesOfText,
   compareBytes,
   textOfBytes,
   type ByteString,
-} from '../../core/base/codec/byte-string.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { MAX_VALUE_BYTES } from '../../core/base/limits.js';
-import { formatBytes, formatDuration } from '../../core/base/text.js';
-import type { Client, Value } from '../../core/runtime/client/index.js';
+} from '../../core/base/codec/byte-string.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { MAX_VALUE_BYTES } from '../../core/base/limits.ts';
+import { formatBytes, formatDuration } from '../../core/base/text.ts';
+import type { Client, Value } from '../../core/runtime/client/index.ts';
 import {
   clusterExchange,
   DatabaseReader,
@@ -19,17 +19,17 @@ import {
   errorOfRejection,
   RejectionError,
   type Exchange,
-} from '../../core/tools/redis-transfer/index.js';
+} from '../../core/tools/redis-transfer/index.ts';
 import {
   measureKeys,
   readElements,
   walkKeys,
   type MeasuredKey,
-} from '../../core/tools/survey/index.js';
-import type { GetRequest, ScanRequest } from '../syntax/verb.js';
-import { counted } from '../terminal/counted.js';
-import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
-import { scanKey, valueToJson, valueToLine, writeValue } from '../terminal/render-value.js';
+} from '../../core/tools/survey/index.ts';
+import type { GetRequest, ScanRequest } from '../syntax/verb.ts';
+import { counted } from '../terminal/counted.ts';
+import { renderTable, type JsonObject, type Output } from '../terminal/output.ts';
+import { scanKey, valueToJson, valueToLine, writeValue } from '../terminal/render-value.ts';
 
 const PAGE = { count: 1_000, isNewestFirst: false };
 

@@ -5,16 +5,16 @@
  * deleted.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
 import {
   checkKey,
   expectReply,
   scanAll,
   scanPages,
   type Client,
-} from '../../core/runtime/client/index.js';
-import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.js';
-import { nativeKeyOf } from '../../core/logic/kv/redis/native-keys.js';
+} from '../../core/runtime/client/index.ts';
+import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.ts';
+import { nativeKeyOf } from '../../core/logic/kv/redis/native-keys.ts';
 import {
   clusterExchange,
   DatabaseReader,
@@ -24,12 +24,12 @@ import {
   runWrites,
   scanKeys,
   unitOf,
-} from '../../core/tools/redis-transfer/index.js';
-import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/base/errors.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/base/limits.js';
-import { readLines, type ReadLinesOptions } from './line-reader.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { scanKey, scanLine } from '../terminal/render-value.js';
+} from '../../core/tools/redis-transfer/index.ts';
+import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/base/errors.ts';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/base/limits.ts';
+import { readLines, type ReadLinesOptions } from './line-reader.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { scanKey, scanLine } from '../terminal/render-value.ts';
 
 /** A name that a native request cannot carry is given as bytes. */
 type Name = string | { readonly bytes: ByteString };

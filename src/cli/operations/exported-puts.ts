@@ -1,12 +1,12 @@
 /** Gives the puts of an export their deadlines when they run line by line. */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import { describeExpired } from '../../core/tools/formats/export-fields.js';
-import { readLeaderClock, type WallClock } from '../../core/tools/redis-transfer/leader-clock.js';
-import type { Output } from '../terminal/output.js';
-import type { KeyOperation } from '../verbs/index.js';
-import type { Outcome } from './operation-outcome.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import { describeExpired } from '../../core/tools/formats/export-fields.ts';
+import { readLeaderClock, type WallClock } from '../../core/tools/redis-transfer/leader-clock.ts';
+import type { Output } from '../terminal/output.ts';
+import type { KeyOperation } from '../verbs/index.ts';
+import type { Outcome } from './operation-outcome.ts';
 
 export class ExportedPuts {
   readonly #client: Client;

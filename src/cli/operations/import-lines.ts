@@ -3,29 +3,29 @@
  * value is any JSON, and the summary line that ends the output of `export --json`.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { bytesOfText } from '../../core/base/codec/byte-string.js';
-import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
-import type { Client } from '../../core/runtime/client/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { bytesOfText } from '../../core/base/codec/byte-string.ts';
+import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
 import {
   FormatError,
   readJsonLine,
   RedisRecordError,
   splitExportFields,
   type KeyRecord,
-} from '../../core/tools/formats/index.js';
-import { KeyTally } from '../../core/tools/import/index.js';
+} from '../../core/tools/formats/index.ts';
+import { KeyTally } from '../../core/tools/import/index.ts';
 import {
   clusterExchange,
   DatabaseReader,
   RejectionError,
-} from '../../core/tools/redis-transfer/index.js';
-import type { Output } from '../terminal/output.js';
-import { listKeys } from '../views/render-import.js';
-import type { BatchObserver } from './batch-command.js';
-import type { Outcome } from './operation-outcome.js';
-import type { KeyOperation } from '../verbs/index.js';
-import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.js';
+} from '../../core/tools/redis-transfer/index.ts';
+import type { Output } from '../terminal/output.ts';
+import { listKeys } from '../views/render-import.ts';
+import type { BatchObserver } from './batch-command.ts';
+import type { Outcome } from './operation-outcome.ts';
+import type { KeyOperation } from '../verbs/index.ts';
+import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.ts';
 
 /** JSON.parse may round a number with a fraction or an exponent to a whole one. */
 const INEXACT_VALUE = /"value"\s*:\s*-?\d+[.eE]/;

@@ -1,8 +1,8 @@
 /** Opens the source of `omnikv import`, and validates all of it. */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { archiveSource, openCatalog } from '../../core/tools/archive/index.js';
-import { sourceOfBackup, type StateSource } from '../../core/tools/backup/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { archiveSource, openCatalog } from '../../core/tools/archive/index.ts';
+import { sourceOfBackup, type StateSource } from '../../core/tools/backup/index.ts';
 import {
   adviceForDirectory,
   type Input,
@@ -10,13 +10,13 @@ import {
   nameOfInput,
   openSeekable,
   rejectOtherKind,
-} from '../../core/tools/files/index.js';
+} from '../../core/tools/files/index.ts';
 import {
   detectFormat,
   importError,
   stageImport,
   type ImportFormat,
-} from '../../core/tools/formats/index.js';
+} from '../../core/tools/formats/index.ts';
 import {
   checkStore,
   dataOfText,
@@ -24,16 +24,16 @@ import {
   withSavedSelection,
   type Flushed,
   type ImportData,
-} from '../../core/tools/import/index.js';
-import { isBucketUrl, openInput, type ReadingKey } from '../../core/tools/object-store/index.js';
+} from '../../core/tools/import/index.ts';
+import { isBucketUrl, openInput, type ReadingKey } from '../../core/tools/object-store/index.ts';
 import {
   isUrl,
   RdbSource,
   type ImportSource,
   type WallClock,
-} from '../../core/tools/redis-transfer/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
+} from '../../core/tools/redis-transfer/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
 import {
   contentFlags,
   givenFlags,
@@ -41,15 +41,15 @@ import {
   stateFlags,
   textFlags,
   type SourceFlags,
-} from '../base/import-flags.js';
-import { momentFlags, momentOf } from '../base/moment-flags.js';
-import { usageError } from '../base/to-omnikv-error.js';
-import type { Output } from '../terminal/output.js';
-import { runMeasuredStep } from '../terminal/progress.js';
-import { noteAgeing, noteExpired } from '../views/render-ageing.js';
-import { noteMoment } from '../views/render-archive.js';
-import { isOperation, recordsOfLine } from './import-lines.js';
-import { isSocketFile, openServerSource } from './redis-server-source.js';
+} from '../base/import-flags.ts';
+import { momentFlags, momentOf } from '../base/moment-flags.ts';
+import { usageError } from '../base/to-omnikv-error.ts';
+import type { Output } from '../terminal/output.ts';
+import { runMeasuredStep } from '../terminal/progress.ts';
+import { noteAgeing, noteExpired } from '../views/render-ageing.ts';
+import { noteMoment } from '../views/render-archive.ts';
+import { isOperation, recordsOfLine } from './import-lines.ts';
+import { isSocketFile, openServerSource } from './redis-server-source.ts';
 
 export interface SourceContext {
   readonly flags: SourceFlags;

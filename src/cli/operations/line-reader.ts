@@ -6,8 +6,8 @@
  */
 
 import type { Readable } from 'node:stream';
-import { OmnikvError } from '../../core/base/errors.js';
-import { hasNulInFirstLine, InvalidTextError, utf8Chunks } from '../../core/base/text/decode.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { hasNulInFirstLine, InvalidTextError, utf8Chunks } from '../../core/base/text/decode.ts';
 
 export type NumberedLine =
   | { readonly kind: 'text'; readonly number: number; readonly text: string }

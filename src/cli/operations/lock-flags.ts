@@ -1,16 +1,16 @@
 /** The flags of `omnikv lock`, and the lock that they describe. */
 
 import { string } from '@oclif/core/flags';
-import { omnikv } from '../../core/base/advice/index.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import { MIN_LOCK_TTL_MS } from '../../core/runtime/client/kv/call-check.js';
-import { KvHandle } from '../../core/runtime/client/kv/kv-handle.js';
-import type { Lock } from '../../core/runtime/client/kv/kv.js';
-import { DEFAULT_LOCK_TTL_MS } from '../../core/runtime/client/kv/locks.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { MAX_TICKETS } from '../../core/logic/kv/model/format-constants.js';
-import { byDefault, countFlag, durationFlag } from '../base/flags.js';
-import { parseDuration } from '../base/units.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import { MIN_LOCK_TTL_MS } from '../../core/runtime/client/kv/call-check.ts';
+import { KvHandle } from '../../core/runtime/client/kv/kv-handle.ts';
+import type { Lock } from '../../core/runtime/client/kv/kv.ts';
+import { DEFAULT_LOCK_TTL_MS } from '../../core/runtime/client/kv/locks.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { MAX_TICKETS } from '../../core/logic/kv/model/format-constants.ts';
+import { byDefault, countFlag, durationFlag } from '../base/flags.ts';
+import { parseDuration } from '../base/units.ts';
 
 export type { Lock };
 

@@ -8,19 +8,19 @@
  * errors that are not an operation's outcome are thrown.
  */
 
-import { omnikv } from '../../core/base/advice/index.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { formatOperation, verbOf } from '../verbs/index.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../core/base/errors.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { formatOperation, verbOf } from '../verbs/index.ts';
 import {
   keyCommand,
   keysOf,
   type Answer,
   type KeyOperation,
   type RunOptions,
-} from '../syntax/verb.js';
+} from '../syntax/verb.ts';
 
 export type Outcome =
   | { readonly kind: 'ok'; readonly answer: Answer }

@@ -7,9 +7,9 @@
  * status 1.
  */
 
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import type { Outcome } from './operation-outcome.js';
-import type { JsonObject } from '../terminal/output.js';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import type { Outcome } from './operation-outcome.ts';
+import type { JsonObject } from '../terminal/output.ts';
 
 interface Place {
   readonly line: number;

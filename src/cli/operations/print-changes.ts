@@ -1,20 +1,20 @@
 /** Runs a watch and prints its events. */
 
-import { omnikv } from '../../core/base/advice/index.js';
-import { checkQuery } from '../../core/runtime/client/callback-client.js';
-import { Alarm } from '../../core/runtime/client/coordination/alarm.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { checkQuery } from '../../core/runtime/client/callback-client.ts';
+import { Alarm } from '../../core/runtime/client/coordination/alarm.ts';
 import type {
   WatchEvent,
   WatchRequest,
-} from '../../core/runtime/client/coordination/watch-stream.js';
-import { Watches } from '../../core/runtime/client/coordination/watches.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import { realPorts } from '../../core/runtime/client/real-ports.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import type { KeySelector } from '../../core/logic/kv/model/change.js';
-import { refuse } from '../../core/logic/kv/model/validate.js';
-import { toJson, type Output } from '../terminal/output.js';
-import { changeToJson, changeToLine } from '../views/render-changes.js';
+} from '../../core/runtime/client/coordination/watch-stream.ts';
+import { Watches } from '../../core/runtime/client/coordination/watches.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import { realPorts } from '../../core/runtime/client/real-ports.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import type { KeySelector } from '../../core/logic/kv/model/change.ts';
+import { refuse } from '../../core/logic/kv/model/validate.ts';
+import { toJson, type Output } from '../terminal/output.ts';
+import { changeToJson, changeToLine } from '../views/render-changes.ts';
 
 export function selectorOf(prefix: string | undefined, key: string | undefined): KeySelector {
   if (prefix !== undefined && key !== undefined) {

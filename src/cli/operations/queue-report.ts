@@ -1,9 +1,9 @@
 /** The table and the JSON of `omnikv queues`. */
 
-import { formatDuration, printableLine } from '../../core/base/text.js';
-import type { Queue, QueuePart, QueueReading } from '../../core/tools/survey/index.js';
-import { bytesToJson, keyToLine } from './database-reads.js';
-import { renderTable, type JsonObject } from '../terminal/output.js';
+import { formatDuration, printableLine } from '../../core/base/text.ts';
+import type { Queue, QueuePart, QueueReading } from '../../core/tools/survey/index.ts';
+import { bytesToJson, keyToLine } from './database-reads.ts';
+import { renderTable, type JsonObject } from '../terminal/output.ts';
 
 export interface QueueReport extends QueueReading {
   /** The queues as they were `durationMs` before. */

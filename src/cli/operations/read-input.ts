@@ -1,9 +1,9 @@
 /** Reads a value or a secret from a file or from standard input, up to the maximum value size. */
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { textOfFile } from '../../core/base/text/decode.js';
-import { openRawInput, readError } from '../../core/tools/files/index.js';
-import { MAX_VALUE_BYTES } from '../../core/base/limits.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { textOfFile } from '../../core/base/text/decode.ts';
+import { openRawInput, readError } from '../../core/tools/files/index.ts';
+import { MAX_VALUE_BYTES } from '../../core/base/limits.ts';
 
 /** `-` is standard input. A gzip file is a value like any other, and is not decompressed. */
 export async function readInput(path: string): Promise<Uint8Array> {

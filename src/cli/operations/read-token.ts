@@ -2,8 +2,8 @@
 
 import { constants, statSync } from 'node:fs';
 
-import { readFlagText } from './read-input.js';
-import { usageError } from '../base/to-omnikv-error.js';
+import { readFlagText } from './read-input.ts';
+import { usageError } from '../base/to-omnikv-error.ts';
 
 /** `onPublic` is called if every user can read the file. */
 export async function readToken(

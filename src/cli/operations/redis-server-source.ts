@@ -2,8 +2,8 @@
 
 import { realpathSync, statSync } from 'node:fs';
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { decodeLeniently } from '../../core/base/text/decode.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { decodeLeniently } from '../../core/base/text/decode.ts';
 import {
   ALL_DATABASES,
   isUrl,
@@ -20,8 +20,8 @@ import {
   type RedisAddress,
   type WallClock,
   type Writes,
-} from '../../core/tools/redis-transfer/index.js';
-import { readFlagFile, readFlagText } from './read-input.js';
+} from '../../core/tools/redis-transfer/index.ts';
+import { readFlagFile, readFlagText } from './read-input.ts';
 
 export interface ServerOptions {
   readonly passwordFile: string | undefined;

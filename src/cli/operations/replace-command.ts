@@ -2,11 +2,11 @@
 
 import { createHash } from 'node:crypto';
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { bytesOfText } from '../../core/base/codec/byte-string.js';
-import { EXIT, OmnikvError } from '../../core/base/errors.js';
-import { describeShortfall, SHORTFALL_ADVICE } from '../../core/tools/formats/index.js';
-import type { Client } from '../../core/runtime/client/index.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { bytesOfText } from '../../core/base/codec/byte-string.ts';
+import { EXIT, OmnikvError } from '../../core/base/errors.ts';
+import { describeShortfall, SHORTFALL_ADVICE } from '../../core/tools/formats/index.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
 import {
   describeLibraries,
   narrow,
@@ -17,37 +17,37 @@ import {
   type Preview,
   type Replacement,
   type ReplaceStep,
-} from '../../core/tools/import/index.js';
-import { isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.js';
-import { errorOfRejection, isUrl, RejectionError } from '../../core/tools/redis-transfer/index.js';
-import { applyBucketFlags } from '../base/bucket-flags.js';
+} from '../../core/tools/import/index.ts';
+import { isBucketUrl, resolveLocation } from '../../core/tools/object-store/index.ts';
+import { errorOfRejection, isUrl, RejectionError } from '../../core/tools/redis-transfer/index.ts';
+import { applyBucketFlags } from '../base/bucket-flags.ts';
 import {
   contentFlags,
   givenFlags,
   selectionFlags,
   type ReplacementFlags,
   type SourceFlags,
-} from '../base/import-flags.js';
-import { typedTimeIn } from '../base/moment-flags.js';
-import { usageError } from '../base/to-omnikv-error.js';
-import { ask, canAsk } from '../terminal/ask.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { runMeasuredStep, runStep } from '../terminal/progress.js';
+} from '../base/import-flags.ts';
+import { typedTimeIn } from '../base/moment-flags.ts';
+import { usageError } from '../base/to-omnikv-error.ts';
+import { ask, canAsk } from '../terminal/ask.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { runMeasuredStep, runStep } from '../terminal/progress.ts';
 import {
   countsOf,
   IMPORT_WORDING,
   notePreview,
   renderReplacement,
   type Wording,
-} from '../views/render-replacement.js';
+} from '../views/render-replacement.ts';
 import {
   checkSavedFile,
   fileFor,
   noteTakingBack,
   saveOptionsOf,
   type SaveContext,
-} from './save-replaced.js';
+} from './save-replaced.ts';
 
 type Flags = SourceFlags & ReplacementFlags & SaveContext['flags'];
 

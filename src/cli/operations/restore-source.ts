@@ -1,9 +1,9 @@
 /** Opens the state that `restore` is to use: a backup, an archive, or the newest of several sources. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
-import type { AccessState, Grant, StoredUser } from '../../core/logic/kv/model/access.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
+import type { AccessState, Grant, StoredUser } from '../../core/logic/kv/model/access.ts';
 import {
   archiveSource,
   findNewestSource,
@@ -15,7 +15,7 @@ import {
   type Catalog,
   type Moment,
   type SourceEnd,
-} from '../../core/tools/archive/index.js';
+} from '../../core/tools/archive/index.ts';
 import {
   backupSource,
   grantsOf,
@@ -25,11 +25,11 @@ import {
   usersOf,
   type NodeSource,
   type StateSource,
-} from '../../core/tools/backup/index.js';
-import { nodeDataIn } from '../../core/tools/files/index.js';
-import type { ReadingKey } from '../../core/tools/object-store/index.js';
-import { usageError } from '../base/to-omnikv-error.js';
-import type { JsonObject, Output } from '../terminal/output.js';
+} from '../../core/tools/backup/index.ts';
+import { nodeDataIn } from '../../core/tools/files/index.ts';
+import type { ReadingKey } from '../../core/tools/object-store/index.ts';
+import { usageError } from '../base/to-omnikv-error.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
 
 export interface RestoreSources {
   readonly file: string | undefined;

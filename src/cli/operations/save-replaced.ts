@@ -4,13 +4,13 @@ import { statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
 
-import { advice, again, omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.js';
-import { printable } from '../../core/base/text.js';
-import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.js';
-import { openNewSnapshot, saveBackup, unlessBackupOf } from '../../core/tools/backup/index.js';
-import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.js';
+import { advice, again, omnikv } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../core/base/limits.ts';
+import { printable } from '../../core/base/text.ts';
+import type { ClusterLocation } from '../../core/management/cluster/directory/find-cluster.ts';
+import { openNewSnapshot, saveBackup, unlessBackupOf } from '../../core/tools/backup/index.ts';
+import { syncDirectoryIfPossible } from '../../core/tools/files/synced-file.ts';
 import {
   countSavedKeys,
   describeLibraries,
@@ -19,7 +19,7 @@ import {
   replacedKeysIn,
   type OverwrittenKeys,
   type SaveOptions,
-} from '../../core/tools/import/index.js';
+} from '../../core/tools/import/index.ts';
 import {
   checkNewFile,
   checkOverwrite,
@@ -27,15 +27,15 @@ import {
   resolveLocation,
   writeFileAt,
   type EncryptionKey,
-} from '../../core/tools/object-store/index.js';
-import { hidePath } from '../base/publish-guard.js';
-import { bucketFlagWords } from '../base/bucket-flags.js';
-import type { SaveFlags } from '../base/import-flags.js';
-import type { KeyFileFlags } from '../base/key-file-flag.js';
-import { counted } from '../terminal/counted.js';
-import type { Interruption } from '../terminal/interruption.js';
-import type { Output } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
+} from '../../core/tools/object-store/index.ts';
+import { hidePath } from '../base/publish-guard.ts';
+import { bucketFlagWords } from '../base/bucket-flags.ts';
+import type { SaveFlags } from '../base/import-flags.ts';
+import type { KeyFileFlags } from '../base/key-file-flag.ts';
+import { counted } from '../terminal/counted.ts';
+import type { Interruption } from '../terminal/interruption.ts';
+import type { Output } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
 
 export interface SaveContext {
   /** The command that has replaced the keys, if it is the running one. */

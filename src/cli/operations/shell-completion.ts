@@ -1,10 +1,10 @@
 /** Tab completion in `omnikv shell`: verbs (operations such as `put`), their flags, and keys. */
 
-import { looksLikeTtl } from '../base/units.js';
-import { splitLine } from '../syntax/line-syntax.js';
-import { VERBS, VERB_NAMES } from '../verbs/index.js';
-import { toFlag } from '../syntax/fields.js';
-import { scanKey } from '../terminal/render-value.js';
+import { looksLikeTtl } from '../base/units.ts';
+import { splitLine } from '../syntax/line-syntax.ts';
+import { VERBS, VERB_NAMES } from '../verbs/index.ts';
+import { toFlag } from '../syntax/fields.ts';
+import { scanKey } from '../terminal/render-value.ts';
 
 export const SHELL_WORDS = ['help', 'exit', 'quit'] as const;
 

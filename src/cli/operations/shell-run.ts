@@ -6,18 +6,18 @@
  * cluster could mistake a new id with an old index for an expired one (K7).
  */
 
-import { joinAdvice, partsOf, type Action } from '../../core/base/advice/index.js';
-import { scanAll, type Client } from '../../core/runtime/client/index.js';
-import { adviceOf, EXIT, OmnikvError } from '../../core/base/errors.js';
-import { parseOperation, splitOperations } from '../verbs/operation-line.js';
-import { quoteWord, type Statement } from '../syntax/line-syntax.js';
-import { outcomeToJson, runOperation } from './operation-outcome.js';
-import type { Outcome } from './operation-outcome.js';
-import { OutcomeTally } from './outcome-tally.js';
-import { ScanCheck } from './skipped-keys.js';
-import type { Output } from '../terminal/output.js';
-import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.js';
-import { usageOf } from '../syntax/verb.js';
+import { joinAdvice, partsOf, type Action } from '../../core/base/advice/index.ts';
+import { scanAll, type Client } from '../../core/runtime/client/index.ts';
+import { adviceOf, EXIT, OmnikvError } from '../../core/base/errors.ts';
+import { parseOperation, splitOperations } from '../verbs/operation-line.ts';
+import { quoteWord, type Statement } from '../syntax/line-syntax.ts';
+import { outcomeToJson, runOperation } from './operation-outcome.ts';
+import type { Outcome } from './operation-outcome.ts';
+import { OutcomeTally } from './outcome-tally.ts';
+import { ScanCheck } from './skipped-keys.ts';
+import type { Output } from '../terminal/output.ts';
+import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.ts';
+import { usageOf } from '../syntax/verb.ts';
 
 const HANDLE_AGE_MS = 5_000;
 const COMPLETED_KEYS = 50;

@@ -3,22 +3,22 @@
  * in database 0 fails a scan. In all other cases, the command warns.
  */
 
-import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.js';
-import { OmnikvError, reasonOf } from '../../core/base/errors.js';
-import type { Client } from '../../core/runtime/client/index.js';
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.ts';
+import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.ts';
+import { OmnikvError, reasonOf } from '../../core/base/errors.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
 import {
   clusterExchange,
   firstRedisCursor,
-} from '../../core/tools/redis-transfer/cluster-exchange.js';
-import { scanCommand } from '../../core/tools/redis-transfer/database-reader.js';
-import { RejectionError } from '../../core/tools/redis-transfer/exchange.js';
-import { ALL_DATABASES } from '../../core/tools/redis-transfer/import-source.js';
-import type { KeyPlace } from '../../core/tools/redis-transfer/key-piece.js';
-import { keyCommand, type ScanRequest } from '../syntax/verb.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { listKeys } from '../views/render-import.js';
-import type { Outcome } from './operation-outcome.js';
+} from '../../core/tools/redis-transfer/cluster-exchange.ts';
+import { scanCommand } from '../../core/tools/redis-transfer/database-reader.ts';
+import { RejectionError } from '../../core/tools/redis-transfer/exchange.ts';
+import { ALL_DATABASES } from '../../core/tools/redis-transfer/import-source.ts';
+import type { KeyPlace } from '../../core/tools/redis-transfer/key-piece.ts';
+import { keyCommand, type ScanRequest } from '../syntax/verb.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { listKeys } from '../views/render-import.ts';
+import type { Outcome } from './operation-outcome.ts';
 
 interface Range {
   readonly prefix: string;

@@ -7,18 +7,18 @@
  * is no such command for a write without a request id, or with an expired one.
  */
 
-import { again, type Advice } from '../../core/base/advice/index.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import { persistentClient } from '../../core/runtime/client/persistent-client.js';
-import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.js';
-import { adviceOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { hasTimeout } from '../base/arguments.js';
-import { ClusterCommand } from '../base/cluster-command.js';
-import type { DirectoryFlags } from '../base/cluster-command.js';
-import { withNextStep } from '../base/unavailable-error.js';
-import { verbOf } from '../verbs/index.js';
-import type { Answer, KeyOperation } from '../syntax/verb.js';
+import { again, type Advice } from '../../core/base/advice/index.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import { persistentClient } from '../../core/runtime/client/persistent-client.ts';
+import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.ts';
+import { adviceOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { hasTimeout } from '../base/arguments.ts';
+import { ClusterCommand } from '../base/cluster-command.ts';
+import type { DirectoryFlags } from '../base/cluster-command.ts';
+import { withNextStep } from '../base/unavailable-error.ts';
+import { verbOf } from '../verbs/index.ts';
+import type { Answer, KeyOperation } from '../syntax/verb.ts';
 
 export interface StoreFlags extends DirectoryFlags {
   readonly timeout: number;

@@ -6,15 +6,15 @@
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
 import type { Arg, Flag, Input, ParserOutput } from '@oclif/core/interfaces';
-import type { Value } from '../../core/runtime/client/index.js';
-import type { DirectoryFlags } from '../base/cluster-command.js';
-import { timeoutFlag } from '../base/flags.js';
-import { argument, toFlag, WORD_READERS, type Field } from '../syntax/fields.js';
-import { VERBS } from '../verbs/index.js';
-import type { Word } from '../syntax/line-syntax.js';
-import { readWords, type Verb } from '../syntax/verb.js';
-import { writeAnswer } from './operation-outcome.js';
-import { StoreCommand, type StoreFlags } from './store-command.js';
+import type { Value } from '../../core/runtime/client/index.ts';
+import type { DirectoryFlags } from '../base/cluster-command.ts';
+import { timeoutFlag } from '../base/flags.ts';
+import { argument, toFlag, WORD_READERS, type Field } from '../syntax/fields.ts';
+import { VERBS } from '../verbs/index.ts';
+import type { Word } from '../syntax/line-syntax.ts';
+import { readWords, type Verb } from '../syntax/verb.ts';
+import { writeAnswer } from './operation-outcome.ts';
+import { StoreCommand, type StoreFlags } from './store-command.ts';
 
 type VerbFlags = Record<string, Flag<unknown>> & { timeout: ReturnType<typeof timeoutFlag> };
 type ParsedArgs = Readonly<Record<string, string | string[] | undefined>>;

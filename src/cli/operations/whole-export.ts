@@ -5,14 +5,14 @@ import {
   readFromStart,
   type Input,
   type SeekableFile,
-} from '../../core/tools/files/index.js';
+} from '../../core/tools/files/index.ts';
 import {
   cutExportError,
   StatedRecords,
   type Shortfall,
-} from '../../core/tools/formats/export-fields.js';
-import type { ParsedOperation } from '../verbs/operation-line.js';
-import { MAX_LINE_BYTES, readLines } from './line-reader.js';
+} from '../../core/tools/formats/export-fields.ts';
+import type { ParsedOperation } from '../verbs/operation-line.ts';
+import { MAX_LINE_BYTES, readLines } from './line-reader.ts';
 
 export class ExportedLines {
   readonly #stated = new StatedRecords();

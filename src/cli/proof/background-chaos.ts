@@ -1,18 +1,18 @@
 /** The faults of `omnikv dev --chaos`, which hit each leader for as long as the user's work lasts. */
 
-import type { OmnikvError } from '../../core/base/errors.js';
-import type { ChaosKind } from '../../core/management/cluster/chaos-draws.js';
+import type { OmnikvError } from '../../core/base/errors.ts';
+import type { ChaosKind } from '../../core/management/cluster/chaos-draws.ts';
 import {
   manage,
   runChaos,
   type ChaosAction,
   type Cluster,
-} from '../../core/management/cluster/index.js';
-import { toOmnikvError } from '../base/to-omnikv-error.js';
-import { counted } from '../terminal/counted.js';
-import type { Output } from '../terminal/output.js';
-import { describeAction, describeChaos } from '../views/render-chaos.js';
-import { formatSeed, randomOf } from './seeds.js';
+} from '../../core/management/cluster/index.ts';
+import { toOmnikvError } from '../base/to-omnikv-error.ts';
+import { counted } from '../terminal/counted.ts';
+import type { Output } from '../terminal/output.ts';
+import { describeAction, describeChaos } from '../views/render-chaos.ts';
+import { formatSeed, randomOf } from './seeds.ts';
 
 /** A longer list would push the report of a test runner off the screen. */
 const LISTED_FAULTS = 10;

@@ -2,9 +2,9 @@ import {
   CHAOS_KINDS,
   parseChaosKinds,
   type ChaosKind,
-} from '../../core/management/cluster/chaos-draws.js';
-import { usageError } from '../base/to-omnikv-error.js';
-import { quoteForMessage } from '../terminal/output.js';
+} from '../../core/management/cluster/chaos-draws.ts';
+import { usageError } from '../base/to-omnikv-error.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 /** Parses the value of `--mix`. Throws `OMNIKV_USAGE`. */
 export function mixOf(command: string, text: string): readonly ChaosKind[] {

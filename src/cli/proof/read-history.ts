@@ -6,12 +6,12 @@
  * operation whose result was in that line then has an unknown outcome.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { parseJson } from '../../core/base/json.js';
-import { decodeChunks, InvalidTextError } from '../../core/base/text/decode.js';
-import { HistoryParser, type HistoryEntry } from '../../core/tools/checker/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { Input, nameOfInput, rejectOtherKind } from '../../core/tools/files/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { parseJson } from '../../core/base/json.ts';
+import { decodeChunks, InvalidTextError } from '../../core/base/text/decode.ts';
+import { HistoryParser, type HistoryEntry } from '../../core/tools/checker/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { Input, nameOfInput, rejectOtherKind } from '../../core/tools/files/index.ts';
 
 export interface ReadHistory {
   readonly entries: readonly HistoryEntry[];

@@ -1,11 +1,11 @@
 /** Renders the results of `simulate`, for one run or many, as text and as JSON. */
 
-import type { SimulationReport } from '../../core/tools/simulator/index.js';
-import { counted } from '../terminal/counted.js';
-import { formatDuration } from '../../core/base/text.js';
-import { renderTable, type JsonObject } from '../terminal/output.js';
-import { formatSeed } from './seeds.js';
-import type { SimulationTally } from './simulation-tally.js';
+import type { SimulationReport } from '../../core/tools/simulator/index.ts';
+import { counted } from '../terminal/counted.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import { renderTable, type JsonObject } from '../terminal/output.ts';
+import { formatSeed } from './seeds.ts';
+import type { SimulationTally } from './simulation-tally.ts';
 
 const number = new Intl.NumberFormat('en-US');
 

@@ -3,7 +3,7 @@
  * linearized.
  */
 
-import { again } from '../../core/base/advice/index.js';
+import { again } from '../../core/base/advice/index.ts';
 import {
   formatHistoryEntry,
   statementsOf,
@@ -12,12 +12,12 @@ import {
   type HistoryResult,
   type HistoryStatement,
   type Verdict,
-} from '../../core/tools/checker/index.js';
-import type { Value } from '../../core/runtime/client/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
-import { quoteForMessage, renderTable, type JsonObject } from '../terminal/output.js';
-import { isValue } from '../terminal/render-value.js';
+} from '../../core/tools/checker/index.ts';
+import type { Value } from '../../core/runtime/client/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
+import { quoteForMessage, renderTable, type JsonObject } from '../terminal/output.ts';
+import { isValue } from '../terminal/render-value.ts';
 
 /** The table shows this many statements of a transaction; `--json` shows all. */
 const MAX_LISTED = 8;

@@ -4,11 +4,11 @@
  */
 
 import { custom, option } from '@oclif/core/flags';
-import { OmnikvError } from '../../core/base/errors.js';
-import { nodeRandom } from '../../core/io/platform/node/node-random.js';
-import { FEATURES } from '../../core/tools/simulator/base/features.js';
-import { formatSeed, parseSeed, randomOf } from '../../core/tools/simulator/base/seed.js';
-import { quoteForMessage } from '../terminal/output.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { nodeRandom } from '../../core/io/platform/node/node-random.ts';
+import { FEATURES } from '../../core/tools/simulator/base/features.ts';
+import { formatSeed, parseSeed, randomOf } from '../../core/tools/simulator/base/seed.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 export function seedFlag(options: { readonly name: string; readonly description: string }) {
   const { name, description } = options;

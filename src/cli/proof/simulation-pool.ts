@@ -7,8 +7,8 @@
  */
 
 import { Worker } from 'node:worker_threads';
-import { packagePath } from '../../core/base/package-path.js';
-import type { SeedJob, SeedResult } from './simulation-worker.js';
+import { packagePath } from '../../core/base/package-path.ts';
+import type { SeedJob, SeedResult } from './simulation-worker.ts';
 
 export interface PoolOptions {
   readonly jobs: Iterator<SeedJob, void>;

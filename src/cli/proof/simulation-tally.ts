@@ -5,8 +5,8 @@
  * The totals do not depend on the order in which runs finish, and failures are sorted by seed.
  */
 
-import type { SimulationReport } from '../../core/tools/simulator/index.js';
-import type { SeedResult } from './simulation-worker.js';
+import type { SimulationReport } from '../../core/tools/simulator/index.ts';
+import type { SeedResult } from './simulation-worker.ts';
 
 export interface SimulationFailure {
   readonly seed: bigint;

@@ -5,8 +5,8 @@
  */
 
 import { parentPort } from 'node:worker_threads';
-import { simulateSeed } from '../../core/services/gateway-simulator/index.js';
-import type { Feature, SimulationReport } from '../../core/tools/simulator/index.js';
+import { simulateSeed } from '../../core/services/gateway-simulator/index.ts';
+import type { Feature, SimulationReport } from '../../core/tools/simulator/index.ts';
 
 export interface SeedJob {
   readonly seed: bigint;

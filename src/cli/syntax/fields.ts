@@ -3,20 +3,20 @@
  * operation such as `put`, and its fields are its arguments and flags.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { checkKey, type Value } from '../../core/runtime/client/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { checkKey, type Value } from '../../core/runtime/client/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   checked,
   numberArgument,
   parsePid,
   parseWholeNumber,
   typedValue,
-} from '../base/value-argument.js';
-import { parseSize, parseTtl } from '../base/units.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { LineError } from './line-error.js';
-import type { Word } from './line-syntax.js';
+} from '../base/value-argument.ts';
+import { parseSize, parseTtl } from '../base/units.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { LineError } from './line-error.ts';
+import type { Word } from './line-syntax.ts';
 
 export interface FieldValues {
   key: string;

@@ -3,13 +3,13 @@
  * it is an operation that users can type.
  */
 
-import type { Value } from '../../core/runtime/client/index.js';
-import { formatSize, formatTtl } from '../base/units.js';
-import { toJson } from '../terminal/output.js';
-import { isValue, valueToJson } from '../terminal/render-value.js';
-import { toFlag, type Field, type FieldValue } from './fields.js';
-import { quoteWord } from './line-syntax.js';
-import type { PrintedForm } from './verb.js';
+import type { Value } from '../../core/runtime/client/index.ts';
+import { formatSize, formatTtl } from '../base/units.ts';
+import { toJson } from '../terminal/output.ts';
+import { isValue, valueToJson } from '../terminal/render-value.ts';
+import { toFlag, type Field, type FieldValue } from './fields.ts';
+import { quoteWord } from './line-syntax.ts';
+import type { PrintedForm } from './verb.ts';
 
 const KIND_FLAGS = { u64: [], text: ['--text'], bytes: ['--base64'] } as const;
 

@@ -1,8 +1,8 @@
 /** A syntax or validation error in a line of operations, with its position. */
 
-import type { Advice } from '../../core/base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import type { ErrorId } from '../../core/base/errors.js';
+import type { Advice } from '../../core/base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import type { ErrorId } from '../../core/base/errors.ts';
 
 export class LineError extends OmnikvError {
   override readonly name = 'LineError';

@@ -7,8 +7,8 @@
  * Nothing is ever expanded. The output of `quoteWord` parses back to the same word.
  */
 
-import { LineError } from './line-error.js';
-import { escapeControls } from '../../core/base/text.js';
+import { LineError } from './line-error.ts';
+import { escapeControls } from '../../core/base/text.ts';
 
 export interface Word {
   readonly text: string;

@@ -6,16 +6,16 @@
  * responses. A bare string is rejected, because "5" could mean the number or the text.
  */
 
-import type { Advice } from '../../core/base/advice/index.js';
-import { jsonPositionIn } from '../../core/base/error-texts.js';
-import type { Value } from '../../core/runtime/client/index.js';
-import { nearest } from '../../core/base/text.js';
-import { parseSize, parseTtl } from '../base/units.js';
-import { checked, numberArgument, parsePid } from '../base/value-argument.js';
-import { quoteForMessage, type JsonObject } from '../terminal/output.js';
-import { fromBase64, parseKey, type Field, type FieldValue, type FieldValues } from './fields.js';
-import { LineError } from './line-error.js';
-import { readFields, type Syntax } from './verb.js';
+import type { Advice } from '../../core/base/advice/index.ts';
+import { jsonPositionIn } from '../../core/base/error-texts.ts';
+import type { Value } from '../../core/runtime/client/index.ts';
+import { nearest } from '../../core/base/text.ts';
+import { parseSize, parseTtl } from '../base/units.ts';
+import { checked, numberArgument, parsePid } from '../base/value-argument.ts';
+import { quoteForMessage, type JsonObject } from '../terminal/output.ts';
+import { fromBase64, parseKey, type Field, type FieldValue, type FieldValues } from './fields.ts';
+import { LineError } from './line-error.ts';
+import { readFields, type Syntax } from './verb.ts';
 
 interface JsonContext {
   readonly name: string;

@@ -3,13 +3,13 @@
  * `shell`: arguments and flags, as the command of the same name accepts them.
  */
 
-import { nearest } from '../../core/base/text.js';
-import { flagWordsOf, meantCommand } from '../base/extra-words.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { toFlag } from './fields.js';
-import { LineError } from './line-error.js';
-import { columnOf, type Statement, type Word } from './line-syntax.js';
-import { readWords, usageOf, type Syntax } from './verb.js';
+import { nearest } from '../../core/base/text.ts';
+import { flagWordsOf, meantCommand } from '../base/extra-words.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { toFlag } from './fields.ts';
+import { LineError } from './line-error.ts';
+import { columnOf, type Statement, type Word } from './line-syntax.ts';
+import { readWords, usageOf, type Syntax } from './verb.ts';
 
 /** Throws LineError. */
 export function readStatement<R>(verb: Syntax<R>, verbWord: Word, typed: Statement): R {

@@ -4,17 +4,17 @@
  * and completion are all derived from that, so a verb means the same wherever it is written.
  */
 
-import { omnikv, type Advice } from '../../core/base/advice/index.js';
+import { omnikv, type Advice } from '../../core/base/advice/index.ts';
 import type {
   Client,
   Consistency,
   Operation,
   Value,
   VersionedValue,
-} from '../../core/runtime/client/index.js';
-import { keysOf as keysOfWrite } from '../../core/logic/kv/operations/index.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { versionedToJson, writeValue } from '../terminal/render-value.js';
+} from '../../core/runtime/client/index.ts';
+import { keysOf as keysOfWrite } from '../../core/logic/kv/operations/index.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { versionedToJson, writeValue } from '../terminal/render-value.ts';
 import {
   toFlag,
   WORD_READERS,
@@ -22,9 +22,9 @@ import {
   type Fields,
   type FieldValue,
   type ValuesOf,
-} from './fields.js';
-import { LineError } from './line-error.js';
-import { quoteWord, type Word } from './line-syntax.js';
+} from './fields.ts';
+import { LineError } from './line-error.ts';
+import { quoteWord, type Word } from './line-syntax.ts';
 
 export interface WriteRequest {
   readonly kind: 'change';

@@ -5,8 +5,8 @@
  * Under --json, the result's fields appear next to `error` in the printed object.
  */
 
-import type { OmnikvError } from '../../core/base/errors.js';
-import type { JsonObject } from './output.js';
+import type { OmnikvError } from '../../core/base/errors.ts';
+import type { JsonObject } from './output.ts';
 
 export class AnsweredError extends Error {
   override readonly name = 'AnsweredError';

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { ReadStream } from 'node:tty';
 
-import type { Output } from './output.js';
+import type { Output } from './output.ts';
 
 /** A script has no terminal, and passes `--yes` instead. */
 export function canAsk(output: Output): boolean {

@@ -16,9 +16,9 @@ import { Socket } from 'node:net';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { EXIT, OmnikvError } from '../../core/base/errors.js';
-import { writeFullySync } from '../../core/io/platform/node/write-fully.js';
-import { Output } from './output.js';
+import { EXIT, OmnikvError } from '../../core/base/errors.ts';
+import { writeFullySync } from '../../core/io/platform/node/write-fully.ts';
+import { Output } from './output.ts';
 
 export type Effect = 'reads' | 'changes';
 

@@ -7,9 +7,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { omnikv, type Advice } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { answerLoss, outputFailureListeners } from './end-process.js';
+import { omnikv, type Advice } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { answerLoss, outputFailureListeners } from './end-process.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 

@@ -18,11 +18,11 @@ import {
   type Audience,
   type Invocation,
   type SupervisedAudience,
-} from '../../core/base/advice/index.js';
-import { parseClusterUrl } from '../../core/base/cluster-url.js';
-import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
-import { escapeControls, printable } from '../../core/base/text.js';
-import { wrapAdvice } from './wrap-text.js';
+} from '../../core/base/advice/index.ts';
+import { parseClusterUrl } from '../../core/base/cluster-url.ts';
+import { adviceOf, type OmnikvError } from '../../core/base/errors.ts';
+import { escapeControls, printable } from '../../core/base/text.ts';
+import { wrapAdvice } from './wrap-text.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

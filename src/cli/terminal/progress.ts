@@ -6,9 +6,9 @@
  * and is off under --json.
  */
 
-import { formatDuration } from '../../core/base/text.js';
-import type { Output } from './output.js';
-import { progressBar } from './progress-bar.js';
+import { formatDuration } from '../../core/base/text.ts';
+import type { Output } from './output.ts';
+import { progressBar } from './progress-bar.ts';
 
 const SHOW_AFTER_MS = 500;
 const FRAME_MS = 80;

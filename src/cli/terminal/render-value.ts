@@ -6,9 +6,9 @@
  * base64.
  */
 
-import type { VersionedValue, Value } from '../../core/logic/kv/model/value.js';
-import { escapeControls, printable } from '../../core/base/text.js';
-import type { JsonObject, Output } from './output.js';
+import type { VersionedValue, Value } from '../../core/logic/kv/model/value.ts';
+import { escapeControls, printable } from '../../core/base/text.ts';
+import type { JsonObject, Output } from './output.ts';
 
 /**
  * Tells a stored value from the other fields of an operation. It tests the kind itself, because a

@@ -1,6 +1,6 @@
 /** Redraws a view in place on a terminal. */
 
-import type { Output } from './output.js';
+import type { Output } from './output.ts';
 
 const HOME = '\u001b[H';
 /** Turns off line wrapping, so that a long line cannot push the first line off the screen. */

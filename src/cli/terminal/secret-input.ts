@@ -3,8 +3,8 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 
-import { OmnikvError } from '../../core/base/errors.js';
-import { decodeLeniently } from '../../core/base/text/decode.js';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { decodeLeniently } from '../../core/base/text/decode.ts';
 
 const MAX_BYTES = 1024 * 1024;
 

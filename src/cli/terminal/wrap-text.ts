@@ -1,4 +1,4 @@
-import { commandOf, leadOf, type Line } from '../../core/base/advice/index.js';
+import { commandOf, leadOf, type Line } from '../../core/base/advice/index.ts';
 
 /** The default width of `wrapText`, and the width of the output of `omnikv explain`. */
 export const SCREEN_WIDTH = 80;

@@ -1,7 +1,7 @@
 /** Shows the recent flushes, and lets a person choose one. A script gets the commands that name them. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   objectionTo,
   objectionToList,
@@ -11,13 +11,13 @@ import {
   type MarkedFlush,
   type Past,
   type UndoTarget,
-} from '../../core/tools/undo/index.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { askForLine, canAsk } from '../terminal/ask.js';
-import { runStep } from '../terminal/progress.js';
-import { flushToJson, noteFlushes } from './render-flushes.js';
-import { entriesCommand } from './undo-archive.js';
-import { clusterTimeOf, needOf, type UndoContext } from './undo-context.js';
+} from '../../core/tools/undo/index.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { askForLine, canAsk } from '../terminal/ask.ts';
+import { runStep } from '../terminal/progress.ts';
+import { flushToJson, noteFlushes } from './render-flushes.ts';
+import { entriesCommand } from './undo-archive.ts';
+import { clusterTimeOf, needOf, type UndoContext } from './undo-context.ts';
 
 export async function chooseRecent(past: Past, context: UndoContext): Promise<UndoTarget> {
   const { flags, output } = context;

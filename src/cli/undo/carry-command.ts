@@ -1,13 +1,13 @@
 /** Carries the newer jobs after the exchange of `omnikv undo`. Any run of the command can do or finish it. */
 
-import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
-import { persistentClient, type Client } from '../../core/runtime/client/index.js';
-import { backupSource, saveBackup } from '../../core/tools/backup/index.js';
-import { loadSavedKeys, selectedKeysIn } from '../../core/tools/import/index.js';
-import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.js';
-import { ALL_DATABASES } from '../../core/tools/redis-transfer/index.js';
+import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.ts';
+import { adviceOf, OmnikvError, reasonOf } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
+import { persistentClient, type Client } from '../../core/runtime/client/index.ts';
+import { backupSource, saveBackup } from '../../core/tools/backup/index.ts';
+import { loadSavedKeys, selectedKeysIn } from '../../core/tools/import/index.ts';
+import { checkNewFile, isBucketUrl } from '../../core/tools/object-store/index.ts';
+import { ALL_DATABASES } from '../../core/tools/redis-transfer/index.ts';
 import {
   cannotCarry,
   carryJobs,
@@ -20,17 +20,17 @@ import {
   type Entry,
   type Past,
   type Rest,
-} from '../../core/tools/undo/index.js';
-import { applyBucketFlags } from '../base/bucket-flags.js';
-import { hidePath } from '../base/publish-guard.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { ask, canAsk } from '../terminal/ask.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject } from '../terminal/output.js';
-import { runMeasuredStep, runStep } from '../terminal/progress.js';
-import { describeFailures, noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.js';
-import { fileFor, keyFlagOf, statusOf } from '../operations/save-replaced.js';
-import { openPastAfter, type UndoContext } from './undo-source.js';
+} from '../../core/tools/undo/index.ts';
+import { applyBucketFlags } from '../base/bucket-flags.ts';
+import { hidePath } from '../base/publish-guard.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { ask, canAsk } from '../terminal/ask.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { runMeasuredStep, runStep } from '../terminal/progress.ts';
+import { describeFailures, noteCarrying, noteUnrecognised, renderCarried } from './render-jobs.ts';
+import { fileFor, keyFlagOf, statusOf } from '../operations/save-replaced.ts';
+import { openPastAfter, type UndoContext } from './undo-source.ts';
 
 /** Returns a client that outlasts an election, whatever the command's timeout is. */
 export function patientClient({ client, flags, interruption: { signal } }: UndoContext): Client {

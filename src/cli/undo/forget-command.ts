@@ -1,13 +1,13 @@
 /** `omnikv undo --forget`, for a flush that was meant to erase. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { forgetFlushes, markFlush, NodesPast } from '../../core/tools/undo/index.js';
-import { ask, canAsk } from '../terminal/ask.js';
-import type { JsonObject } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
-import { noteFlushes } from './render-flushes.js';
-import { accessOf, clusterTimeOf, type UndoContext } from './undo-context.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { forgetFlushes, markFlush, NodesPast } from '../../core/tools/undo/index.ts';
+import { ask, canAsk } from '../terminal/ask.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
+import { noteFlushes } from './render-flushes.ts';
+import { accessOf, clusterTimeOf, type UndoContext } from './undo-context.ts';
 
 const SHOWN_COUNT = 10;
 

@@ -6,11 +6,11 @@
  * may or may not have returned to the system. An undo that fits therefore always runs.
  */
 
-import { advice, again, elsewhere, omnikv } from '../../core/base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../core/base/errors.js';
-import { machine } from '../../core/io/platform/machine.js';
-import type { GroupMemory } from '../../core/io/platform/linux/control-group.js';
-import type { Interruption } from '../terminal/interruption.js';
+import { advice, again, elsewhere, omnikv } from '../../core/base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../core/base/errors.ts';
+import { machine } from '../../core/io/platform/machine.ts';
+import type { GroupMemory } from '../../core/io/platform/linux/control-group.ts';
+import type { Interruption } from '../terminal/interruption.ts';
 
 const MiB = 1_024 * 1_024;
 const CHECK_MS = 10;

@@ -1,17 +1,17 @@
 /** What `omnikv undo` says about flushes. */
 
-import { LOCAL } from '../../core/base/audit.js';
-import { formatDuration } from '../../core/base/text.js';
-import { formatTime, type Change, type Flush } from '../../core/tools/archive/index.js';
+import { LOCAL } from '../../core/base/audit.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import { formatTime, type Change, type Flush } from '../../core/tools/archive/index.ts';
 import {
   isBefore,
   nameDatabases,
   type MarkedFlush,
   type Past,
   type UndoTarget,
-} from '../../core/tools/undo/index.js';
-import { counted } from '../terminal/counted.js';
-import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
+} from '../../core/tools/undo/index.ts';
+import { counted } from '../terminal/counted.ts';
+import { renderTable, type JsonObject, type Output } from '../terminal/output.ts';
 
 /** The numbers in the first column are the answers to the question which flush to undo. */
 export function noteFlushes(

@@ -1,9 +1,9 @@
 /** What `omnikv undo` says about jobs, before it asks and after it has carried them. */
 
-import { textOfBytes } from '../../core/base/codec/byte-string.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import { printableLine } from '../../core/base/text.js';
-import { quoteKey, type KeyPlace } from '../../core/tools/redis-transfer/key-piece.js';
+import { textOfBytes } from '../../core/base/codec/byte-string.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import { printableLine } from '../../core/base/text.ts';
+import { quoteKey, type KeyPlace } from '../../core/tools/redis-transfer/key-piece.ts';
 import type {
   Carried,
   Carrying,
@@ -15,11 +15,11 @@ import type {
   QueueForecast,
   QueuePlace,
   SettledJob,
-} from '../../core/tools/undo/index.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { listKeys } from '../views/render-import.js';
-import { caution } from './render-flushes.js';
+} from '../../core/tools/undo/index.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { listKeys } from '../views/render-import.ts';
+import { caution } from './render-flushes.ts';
 
 const REASONS: Readonly<Record<Obstacle, string>> = {
   flow: 'part of a flow',

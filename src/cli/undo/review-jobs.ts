@@ -1,27 +1,27 @@
 /** Says what an undo would do to the jobs, and decides whether it keeps the newer ones. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { RejectionError } from '../../core/tools/redis-transfer/index.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { RejectionError } from '../../core/tools/redis-transfer/index.ts';
 import {
   cannotCarry,
   intervalOf,
   obstacleToCarrying,
   previewJobs,
   type JobPreview,
-} from '../../core/tools/undo/index.js';
-import { askForLine, canAsk } from '../terminal/ask.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
-import { forecastToJson, noteForecast } from './render-jobs.js';
-import { patientClient } from './carry-command.js';
+} from '../../core/tools/undo/index.ts';
+import { askForLine, canAsk } from '../terminal/ask.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
+import { forecastToJson, noteForecast } from './render-jobs.ts';
+import { patientClient } from './carry-command.ts';
 import {
   awaitAllChanges,
   type UndoContext,
   type UndoSource,
   type UndoTarget,
-} from './undo-source.js';
+} from './undo-source.ts';
 
 export interface JobReview {
   /** Whether there are job queues, and their newer jobs can be carried. Undefined if only the exchange can tell. */

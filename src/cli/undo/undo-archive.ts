@@ -2,18 +2,18 @@
 
 import { hostname } from 'node:os';
 
-import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
-import type { ArchiveLocation } from '../../core/logic/wire/node-status.js';
-import { explainCluster, type ClusterExplanation } from '../../core/management/admin/index.js';
-import { isArchive } from '../../core/tools/archive/index.js';
-import { requireAnswer } from '../../core/tools/files/index.js';
-import { isBucketUrl } from '../../core/tools/object-store/index.js';
-import { ArchivePast, type FoundArchive } from '../../core/tools/undo/index.js';
-import { keyFlagOf } from '../operations/save-replaced.js';
-import { runStep } from '../terminal/progress.js';
-import { accessOf, type UndoContext } from './undo-context.js';
+import { advice, again, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
+import type { ArchiveLocation } from '../../core/logic/wire/node-status.ts';
+import { explainCluster, type ClusterExplanation } from '../../core/management/admin/index.ts';
+import { isArchive } from '../../core/tools/archive/index.ts';
+import { requireAnswer } from '../../core/tools/files/index.ts';
+import { isBucketUrl } from '../../core/tools/object-store/index.ts';
+import { ArchivePast, type FoundArchive } from '../../core/tools/undo/index.ts';
+import { keyFlagOf } from '../operations/save-replaced.ts';
+import { runStep } from '../terminal/progress.ts';
+import { accessOf, type UndoContext } from './undo-context.ts';
 
 /** A running archiver reports several times within this. */
 const SILENT_MS = 15_000;

@@ -1,10 +1,10 @@
 /** The course of `omnikv undo`: choose, preview, replace the keys, and carry the newer jobs. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { formatTime } from '../../core/tools/archive/index.js';
-import { ReplacementClient } from '../../core/tools/import/index.js';
-import { resolveLocation } from '../../core/tools/object-store/index.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { formatTime } from '../../core/tools/archive/index.ts';
+import { ReplacementClient } from '../../core/tools/import/index.ts';
+import { resolveLocation } from '../../core/tools/object-store/index.ts';
 import {
   describeFlush,
   earlierUndoOf,
@@ -12,14 +12,14 @@ import {
   standingUndoOf,
   type Carrying,
   type Entry,
-} from '../../core/tools/undo/index.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import type { JsonObject } from '../terminal/output.js';
-import { guardingMemory } from './memory-guard.js';
-import { flushToJson } from './render-flushes.js';
-import { archiveLocations } from './undo-archive.js';
-import { needOf } from './undo-context.js';
-import { undoWording } from './undo-wording.js';
+} from '../../core/tools/undo/index.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { guardingMemory } from './memory-guard.ts';
+import { flushToJson } from './render-flushes.ts';
+import { archiveLocations } from './undo-archive.ts';
+import { needOf } from './undo-context.ts';
+import { undoWording } from './undo-wording.ts';
 import {
   carryAfterExchange,
   findNewerJobs,
@@ -27,9 +27,9 @@ import {
   finishCarrying,
   keepJobsCommand,
   requireNoSavedJobs,
-} from './carry-command.js';
-import { rehearseReplacement, runReplacement } from '../operations/replace-command.js';
-import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.js';
+} from './carry-command.ts';
+import { rehearseReplacement, runReplacement } from '../operations/replace-command.ts';
+import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.ts';
 import {
   chooseTarget,
   openUndoSource,
@@ -37,7 +37,7 @@ import {
   type UndoContext,
   type UndoSource,
   type UndoTarget,
-} from './undo-source.js';
+} from './undo-source.ts';
 
 /** Returns the JSON result. */
 export function runUndo(context: UndoContext): Promise<JsonObject> {

@@ -1,14 +1,14 @@
 /** What all steps of `omnikv undo` share. */
 
-import { errorIdOf } from '../../core/base/errors.js';
-import type { ReachedCluster } from '../../core/management/cluster/index.js';
-import type { Client } from '../../core/runtime/client/index.js';
-import type { Moment } from '../../core/tools/archive/index.js';
-import type { ReadingKey } from '../../core/tools/object-store/index.js';
-import { clusterExchange, readTime } from '../../core/tools/redis-transfer/index.js';
-import type { Need, NodeAccess } from '../../core/tools/undo/index.js';
-import type { ReplacementFlags, SourceFlags } from '../base/import-flags.js';
-import type { SaveContext } from '../operations/save-replaced.js';
+import { errorIdOf } from '../../core/base/errors.ts';
+import type { ReachedCluster } from '../../core/management/cluster/index.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
+import type { Moment } from '../../core/tools/archive/index.ts';
+import type { ReadingKey } from '../../core/tools/object-store/index.ts';
+import { clusterExchange, readTime } from '../../core/tools/redis-transfer/index.ts';
+import type { Need, NodeAccess } from '../../core/tools/undo/index.ts';
+import type { ReplacementFlags, SourceFlags } from '../base/import-flags.ts';
+import type { SaveContext } from '../operations/save-replaced.ts';
 
 export interface UndoContext extends SaveContext, Pick<NodeAccess, 'nodeClient'> {
   /** The archive that the user has named. */

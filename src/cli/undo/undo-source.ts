@@ -1,10 +1,10 @@
 /** Opens the state to which `omnikv undo` goes back, and shows the progress of that. */
 
-import { advice, again } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
-import { formatTime, importInstead } from '../../core/tools/archive/index.js';
-import { narrow, type ImportData } from '../../core/tools/import/index.js';
+import { advice, again } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
+import { formatTime, importInstead } from '../../core/tools/archive/index.ts';
+import { narrow, type ImportData } from '../../core/tools/import/index.ts';
 import {
   choosePast,
   NodesPast,
@@ -16,18 +16,18 @@ import {
   type Sources,
   type State,
   type UndoTarget,
-} from '../../core/tools/undo/index.js';
-import { typedTimeIn } from '../base/moment-flags.js';
-import { openState } from '../operations/import-sources.js';
-import { selectFrom } from '../operations/replace-command.js';
-import type { JsonObject } from '../terminal/output.js';
-import { runStep } from '../terminal/progress.js';
-import { describeSkew } from '../views/render-ageing.js';
-import { noteMoment } from '../views/render-archive.js';
-import { chooseRecent } from './ask-flush.js';
-import { flushToJson, noteTarget } from './render-flushes.js';
-import { openOwnArchive } from './undo-archive.js';
-import { accessOf, clusterTimeOf, needOf, type UndoContext } from './undo-context.js';
+} from '../../core/tools/undo/index.ts';
+import { typedTimeIn } from '../base/moment-flags.ts';
+import { openState } from '../operations/import-sources.ts';
+import { selectFrom } from '../operations/replace-command.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { runStep } from '../terminal/progress.ts';
+import { describeSkew } from '../views/render-ageing.ts';
+import { noteMoment } from '../views/render-archive.ts';
+import { chooseRecent } from './ask-flush.ts';
+import { flushToJson, noteTarget } from './render-flushes.ts';
+import { openOwnArchive } from './undo-archive.ts';
+import { accessOf, clusterTimeOf, needOf, type UndoContext } from './undo-context.ts';
 
 export type { UndoContext, UndoTarget };
 

@@ -1,7 +1,7 @@
 /** How `omnikv undo` words the preview, the question and the result of its replacement. */
 
-import { counted } from '../terminal/counted.js';
-import { describeScope, lostCountOf, type Wording } from '../views/render-replacement.js';
+import { counted } from '../terminal/counted.ts';
+import { describeScope, lostCountOf, type Wording } from '../views/render-replacement.ts';
 
 /** `isOfFlush` is called only after the user has chosen what to undo. */
 export function undoWording(isOfFlush: () => boolean): Wording {

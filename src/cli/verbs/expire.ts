@@ -1,16 +1,16 @@
-import { omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { looksLikeTtl } from '../base/units.js';
-import { LineError } from '../syntax/line-error.js';
-import type { Word } from '../syntax/line-syntax.js';
-import { KEY, keyCommand } from '../syntax/verb.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { looksLikeTtl } from '../base/units.ts';
+import { LineError } from '../syntax/line-error.ts';
+import type { Word } from '../syntax/line-syntax.ts';
+import { KEY, keyCommand } from '../syntax/verb.ts';
 import {
   conditionOf,
   EXISTING_KEY_FLAGS,
   TTL,
   valuesOfCondition,
   writeVerb,
-} from './write-verb.js';
+} from './write-verb.ts';
 
 export const EXPIRE = writeVerb({
   kind: 'touch',

@@ -1,11 +1,11 @@
-import { omnikv } from '../../core/base/advice/index.js';
-import type { Client, VersionedValue } from '../../core/runtime/client/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { formatDuration } from '../../core/base/text.js';
-import { checkKey } from '../../core/logic/kv/model/validate.js';
-import type { ValueWithTtl } from '../../core/logic/wire/client-messages.js';
-import { renderTable } from '../terminal/output.js';
-import { valueToLine, versionedToJson } from '../terminal/render-value.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import type { Client, VersionedValue } from '../../core/runtime/client/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import { checkKey } from '../../core/logic/kv/model/validate.ts';
+import type { ValueWithTtl } from '../../core/logic/wire/client-messages.ts';
+import { renderTable } from '../terminal/output.ts';
+import { valueToLine, versionedToJson } from '../terminal/render-value.ts';
 import {
   defineVerb,
   KEY,
@@ -14,7 +14,7 @@ import {
   valueAnswer,
   type Answer,
   type GetRequest,
-} from '../syntax/verb.js';
+} from '../syntax/verb.ts';
 
 export const GET = defineVerb({
   name: 'get',

@@ -1,21 +1,21 @@
 /** The table of all verbs: the operations that users can type, such as `put` and `scan`. */
 
-import { assert } from '../../core/base/assert.js';
-import type { Operation } from '../../core/logic/kv/operations/index.js';
-import { ACCESS } from './access-form.js';
-import { EXPIRE } from './expire.js';
-import { formatRequest } from '../syntax/format-request.js';
-import { GET } from './get.js';
-import { ACQUIRE, RELEASE, RENEW } from './lock-forms.js';
-import { APPLY, ENROLL, REDIS } from './machine-forms.js';
-import { MGET } from './mget.js';
-import { QUOTA } from './quota.js';
-import { SCAN } from './scan.js';
-import { TRANSACTION } from './transaction.js';
-import type { KeyOperation, PrintedForm, Verb } from '../syntax/verb.js';
-import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
+import { assert } from '../../core/base/assert.ts';
+import type { Operation } from '../../core/logic/kv/operations/index.ts';
+import { ACCESS } from './access-form.ts';
+import { EXPIRE } from './expire.ts';
+import { formatRequest } from '../syntax/format-request.ts';
+import { GET } from './get.ts';
+import { ACQUIRE, RELEASE, RENEW } from './lock-forms.ts';
+import { APPLY, ENROLL, REDIS } from './machine-forms.ts';
+import { MGET } from './mget.ts';
+import { QUOTA } from './quota.ts';
+import { SCAN } from './scan.ts';
+import { TRANSACTION } from './transaction.ts';
+import type { KeyOperation, PrintedForm, Verb } from '../syntax/verb.ts';
+import { CAS, DECR, DEL, INCR, PUT } from './writes.ts';
 
-export { keysOf, type KeyOperation } from '../syntax/verb.js';
+export { keysOf, type KeyOperation } from '../syntax/verb.ts';
 
 /** An operation that users cannot type has only a printed form, for `omnikv entries`. */
 type Row = Verb | PrintedForm<KeyOperation>;

@@ -2,8 +2,8 @@
  * How `omnikv entries` prints the operations on locks. Only `omnikv lock` and clients send them.
  */
 
-import type { Acquire, Release, Renew } from '../../core/logic/kv/operations/locks.js';
-import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
+import type { Acquire, Release, Renew } from '../../core/logic/kv/operations/locks.ts';
+import type { PrintedForm, WriteRequest } from '../syntax/verb.ts';
 
 type RequestOf<O> = WriteRequest & { readonly operation: O };
 

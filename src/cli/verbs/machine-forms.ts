@@ -3,9 +3,9 @@
  * with `defineMachine`, and of the Redis gateway. Users cannot type them.
  */
 
-import type { Apply, Enroll } from '../../core/logic/kv/operations/machine.js';
-import type { RedisBatch } from '../../core/logic/kv/operations/redis.js';
-import type { PrintedForm, WriteRequest } from '../syntax/verb.js';
+import type { Apply, Enroll } from '../../core/logic/kv/operations/machine.ts';
+import type { RedisBatch } from '../../core/logic/kv/operations/redis.ts';
+import type { PrintedForm, WriteRequest } from '../syntax/verb.ts';
 
 export const APPLY: PrintedForm<WriteRequest & { readonly operation: Apply }> = {
   name: 'apply',

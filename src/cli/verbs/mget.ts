@@ -1,8 +1,8 @@
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { MAX_KEYS_PER_READ } from '../../core/base/limits.js';
-import { scanKey, valueToLine, versionedToJson } from '../terminal/render-value.js';
-import { defineVerb, READ_FLAGS, type GetManyRequest } from '../syntax/verb.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { MAX_KEYS_PER_READ } from '../../core/base/limits.ts';
+import { scanKey, valueToLine, versionedToJson } from '../terminal/render-value.ts';
+import { defineVerb, READ_FLAGS, type GetManyRequest } from '../syntax/verb.ts';
 
 export const MGET = defineVerb({
   name: 'mget',

@@ -3,20 +3,20 @@
  * object.
  */
 
-import { advice, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { adviceOf, type OmnikvError } from '../../core/base/errors.js';
-import { splitExportFields } from '../../core/tools/formats/export-fields.js';
-import { FormatError } from '../../core/tools/formats/record.js';
-import { LineError } from '../syntax/line-error.js';
-import { columnOf, splitLine } from '../syntax/line-syntax.js';
-import type { Statement } from '../syntax/line-syntax.js';
-import { isObjectLine, readObject } from '../syntax/read-object.js';
-import { backslashWarning, readStatement } from '../syntax/read-statement.js';
-import { VERBS, VERB_NAMES, type KeyOperation } from './index.js';
-import { nearest } from '../../core/base/text.js';
-import { COMMAND_GROUPS } from '../base/command-groups.js';
-import { OTHER_WORDS } from '../base/other-words.js';
-import { quoteForMessage } from '../terminal/output.js';
+import { advice, omnikv, type Advice } from '../../core/base/advice/index.ts';
+import { adviceOf, type OmnikvError } from '../../core/base/errors.ts';
+import { splitExportFields } from '../../core/tools/formats/export-fields.ts';
+import { FormatError } from '../../core/tools/formats/record.ts';
+import { LineError } from '../syntax/line-error.ts';
+import { columnOf, splitLine } from '../syntax/line-syntax.ts';
+import type { Statement } from '../syntax/line-syntax.ts';
+import { isObjectLine, readObject } from '../syntax/read-object.ts';
+import { backslashWarning, readStatement } from '../syntax/read-statement.ts';
+import { VERBS, VERB_NAMES, type KeyOperation } from './index.ts';
+import { nearest } from '../../core/base/text.ts';
+import { COMMAND_GROUPS } from '../base/command-groups.ts';
+import { OTHER_WORDS } from '../base/other-words.ts';
+import { quoteForMessage } from '../terminal/output.ts';
 
 export interface BadLine {
   readonly kind: 'bad';

@@ -1,23 +1,23 @@
-import { joinAdvice, omnikv } from '../../core/base/advice/index.js';
-import { quotaProblem } from '../../core/management/admin/findings/readings/resources.js';
-import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.js';
+import { joinAdvice, omnikv } from '../../core/base/advice/index.ts';
+import { quotaProblem } from '../../core/management/admin/findings/readings/resources.ts';
+import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.ts';
 import {
   describeEviction,
   describeUsage,
   type Usage,
-} from '../../core/management/admin/status/store-usage.js';
-import type { Client, NodeStatus } from '../../core/runtime/client/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+} from '../../core/management/admin/status/store-usage.ts';
+import type { Client, NodeStatus } from '../../core/runtime/client/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   EVICTION_POLICIES,
   isEvictionPolicy,
   type PolicyChange,
-} from '../../core/logic/kv/model/eviction.js';
-import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
-import type { SetQuota } from '../../core/logic/kv/operations/set-quota.js';
-import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.js';
-import { foreignReplyError } from './write-errors.js';
-import { REQUEST_FLAGS, sendWrite } from './write-verb.js';
+} from '../../core/logic/kv/model/eviction.ts';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.ts';
+import type { SetQuota } from '../../core/logic/kv/operations/set-quota.ts';
+import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.ts';
+import { foreignReplyError } from './write-errors.ts';
+import { REQUEST_FLAGS, sendWrite } from './write-verb.ts';
 
 type QuotaRequest = UsageRequest | (WriteRequest & { readonly operation: SetQuota });
 

@@ -1,6 +1,6 @@
-import { scanPages, type ScanItem } from '../../core/runtime/client/index.js';
-import { itemToJson, scanLine } from '../terminal/render-value.js';
-import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from '../syntax/verb.js';
+import { scanPages, type ScanItem } from '../../core/runtime/client/index.ts';
+import { itemToJson, scanLine } from '../terminal/render-value.ts';
+import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from '../syntax/verb.ts';
 
 /** Limits of one answer in a batch or a shell. The scan command streams instead. */
 export const MAX_ITEMS = 10_000;

@@ -3,12 +3,12 @@
  * Each line has any number of these separated by `;`, or one JSON object, as in `shell`.
  */
 
-import { omnikv } from '../../core/base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
 import {
   MAX_TRANSACTION_CHECKS,
   MAX_TRANSACTION_KEYS,
-} from '../../core/logic/kv/model/format-constants.js';
+} from '../../core/logic/kv/model/format-constants.ts';
 import {
   checkOperation,
   type Check,
@@ -16,20 +16,20 @@ import {
   type BasicStatement,
   type Statement,
   type Transaction,
-} from '../../core/logic/kv/operations/index.js';
-import type { Guard } from '../../core/logic/kv/old-logs/guard.js';
-import type { Read } from '../../core/logic/kv/operations/statements.js';
-import { quoteForMessage } from '../terminal/output.js';
-import { valueToLine } from '../terminal/render-value.js';
-import { EXPIRE } from './expire.js';
-import { formatRequest } from '../syntax/format-request.js';
-import { LineError } from '../syntax/line-error.js';
-import { quoteWord, splitLine, type Word } from '../syntax/line-syntax.js';
-import { isObjectLine, readObject } from '../syntax/read-object.js';
-import { backslashWarning, readStatement } from '../syntax/read-statement.js';
-import { KEY, usageOf, type Syntax } from '../syntax/verb.js';
-import { conditionOf, KIND_FLAGS, type Write } from './write-verb.js';
-import { CAS, DECR, DEL, INCR, PUT } from './writes.js';
+} from '../../core/logic/kv/operations/index.ts';
+import type { Guard } from '../../core/logic/kv/old-logs/guard.ts';
+import type { Read } from '../../core/logic/kv/operations/statements.ts';
+import { quoteForMessage } from '../terminal/output.ts';
+import { valueToLine } from '../terminal/render-value.ts';
+import { EXPIRE } from './expire.ts';
+import { formatRequest } from '../syntax/format-request.ts';
+import { LineError } from '../syntax/line-error.ts';
+import { quoteWord, splitLine, type Word } from '../syntax/line-syntax.ts';
+import { isObjectLine, readObject } from '../syntax/read-object.ts';
+import { backslashWarning, readStatement } from '../syntax/read-statement.ts';
+import { KEY, usageOf, type Syntax } from '../syntax/verb.ts';
+import { conditionOf, KIND_FLAGS, type Write } from './write-verb.ts';
+import { CAS, DECR, DEL, INCR, PUT } from './writes.ts';
 
 type KeyCheck = Extract<Check, { kind: 'key' }>;
 export type BasicTransaction = Transaction<BasicStatement>;

@@ -1,26 +1,26 @@
 /** The operation `transaction` as users type it, and how its replies are shown. */
 
-import type { Client, OperationReply, VersionedValue } from '../../core/runtime/client/index.js';
-import { adviceOf, OmnikvError } from '../../core/base/errors.js';
-import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/logic/kv/model/format-constants.js';
+import type { Client, OperationReply, VersionedValue } from '../../core/runtime/client/index.ts';
+import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
+import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/logic/kv/model/format-constants.ts';
 import {
   keysOf,
   type Check,
   type ReplyTo,
   type BasicStatement,
   type Transaction,
-} from '../../core/logic/kv/operations/index.js';
-import { formatBytes } from '../../core/base/text.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { valueToLine, versionedToJson } from '../terminal/render-value.js';
+} from '../../core/logic/kv/operations/index.ts';
+import { formatBytes } from '../../core/base/text.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { valueToLine, versionedToJson } from '../terminal/render-value.ts';
 import {
   formatPart,
   formatScript,
   parseScript,
   WRITE_OF,
   type BasicTransaction,
-} from './transaction-script.js';
-import { defineVerb, valueAnswer, type Answer, type WriteRequest } from '../syntax/verb.js';
+} from './transaction-script.ts';
+import { defineVerb, valueAnswer, type Answer, type WriteRequest } from '../syntax/verb.ts';
 import {
   conditionError,
   describeContent,
@@ -28,8 +28,8 @@ import {
   foreignReplyError,
   quotaError,
   shortened,
-} from './write-errors.js';
-import { answerOfWrite, REQUEST_FLAGS, sendWrite } from './write-verb.js';
+} from './write-errors.ts';
+import { answerOfWrite, REQUEST_FLAGS, sendWrite } from './write-verb.ts';
 
 type Reply<Kind> = Extract<ReplyTo<Transaction>, { kind: Kind }>;
 

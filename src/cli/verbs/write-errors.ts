@@ -1,17 +1,17 @@
 /** The errors for writes that the state machine rejected. None of them changed anything. */
 
-import type { Advice } from '../../core/base/advice/index.js';
+import type { Advice } from '../../core/base/advice/index.ts';
 import type {
   Condition,
   OperationReply,
   Value,
   VersionedValue,
-} from '../../core/runtime/client/index.js';
-import { OmnikvError, type ErrorId } from '../../core/base/errors.js';
-import type { KeyOperation } from '../../core/logic/kv/operations/index.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { valueToLine, versionedToJson } from '../terminal/render-value.js';
-import { keyCommand } from '../syntax/verb.js';
+} from '../../core/runtime/client/index.ts';
+import { OmnikvError, type ErrorId } from '../../core/base/errors.ts';
+import type { KeyOperation } from '../../core/logic/kv/operations/index.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { valueToLine, versionedToJson } from '../terminal/render-value.ts';
+import { keyCommand } from '../syntax/verb.ts';
 
 /** `reply` is any reply but the successful one of this operation. */
 export function errorOfWrite(

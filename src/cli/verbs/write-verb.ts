@@ -3,9 +3,9 @@
  * that users can type, such as `put`.
  */
 
-import type { Client, Condition, OperationReply } from '../../core/runtime/client/index.js';
-import type { KeyOperation, ReplyTo } from '../../core/logic/kv/operations/index.js';
-import type { Fields, ValuesOf } from '../syntax/fields.js';
+import type { Client, Condition, OperationReply } from '../../core/runtime/client/index.ts';
+import type { KeyOperation, ReplyTo } from '../../core/logic/kv/operations/index.ts';
+import type { Fields, ValuesOf } from '../syntax/fields.ts';
 import {
   NODE,
   type Answer,
@@ -14,8 +14,8 @@ import {
   type Values,
   type Verb,
   type WriteRequest,
-} from '../syntax/verb.js';
-import { errorOfWrite } from './write-errors.js';
+} from '../syntax/verb.ts';
+import { errorOfWrite } from './write-errors.ts';
 
 export const REQUEST_FLAGS = {
   requestId: {

@@ -1,8 +1,8 @@
 /** The basic writes: their fields, the operation that they send, and how its reply is shown. */
 
-import { omnikv } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { KEY, valueAnswer } from '../syntax/verb.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { KEY, valueAnswer } from '../syntax/verb.ts';
 import {
   CONDITION_FLAGS,
   conditionOf,
@@ -11,7 +11,7 @@ import {
   TTL,
   valuesOfCondition,
   writeVerb,
-} from './write-verb.js';
+} from './write-verb.ts';
 
 export const PUT = writeVerb({
   kind: 'put',

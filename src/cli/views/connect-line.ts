@@ -3,10 +3,10 @@
 import { readFileSync, statSync } from 'node:fs';
 import { relative } from 'node:path';
 
-import { formatEndpoint } from '../../core/base/endpoint.js';
-import { printable, shellQuote } from '../../core/base/text.js';
-import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import type { ConfiguredPort } from '../../core/management/cluster/redis/port-setup.js';
+import { formatEndpoint } from '../../core/base/endpoint.ts';
+import { printable, shellQuote } from '../../core/base/text.ts';
+import { workingDirectory } from '../../core/io/platform/surroundings.ts';
+import type { ConfiguredPort } from '../../core/management/cluster/redis/port-setup.ts';
 
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
 /** The characters that every client reads from a URL as they are. */

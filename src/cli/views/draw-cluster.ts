@@ -10,12 +10,12 @@ import type {
   ClusterOverview,
   NodeOverview,
   NonMemberOverview,
-} from '../../core/management/admin/status/cluster-overview.js';
-import type { LinkOverview } from '../../core/management/admin/status/link-overview.js';
-import { isStalled } from '../../core/management/admin/status/symptoms.js';
-import type { LinkFault } from '../../core/logic/wire/link-fault.js';
-import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.js';
-import { wrapText } from '../terminal/wrap-text.js';
+} from '../../core/management/admin/status/cluster-overview.ts';
+import type { LinkOverview } from '../../core/management/admin/status/link-overview.ts';
+import { isStalled } from '../../core/management/admin/status/symptoms.ts';
+import type { LinkFault } from '../../core/logic/wire/link-fault.ts';
+import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.ts';
+import { wrapText } from '../terminal/wrap-text.ts';
 
 const CELL_WIDTH = 8;
 /** Longer lines of text are hard to read. */

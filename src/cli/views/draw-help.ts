@@ -1,8 +1,8 @@
 /** Draws the default help, which fits one screen, and the list of `omnikv help --all`. */
 
-import { COMMAND_GROUPS } from '../base/command-groups.js';
-import { renderTable, type Drawing } from '../terminal/output.js';
-import { wrapText } from '../terminal/wrap-text.js';
+import { COMMAND_GROUPS } from '../base/command-groups.ts';
+import { renderTable, type Drawing } from '../terminal/output.ts';
+import { wrapText } from '../terminal/wrap-text.ts';
 
 const ABOUT =
   'omnikv is a key-value store on the OmniPaxos replicated log, for jobs, locks and configuration. ' +

@@ -6,17 +6,17 @@
  * clients and to events, and then to the matrix even if all links work.
  */
 
-import { decidedPerSecond } from '../../core/management/admin/events/cluster-events.js';
-import type { ClusterOverview } from '../../core/management/admin/status/cluster-overview.js';
-import { describeGateway } from '../../core/management/admin/status/gateway-overview.js';
-import { counted } from '../terminal/counted.js';
-import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.js';
-import { drawCluster, hasOddLink } from './draw-cluster.js';
-import { busyClientLines } from './draw-busy-clients.js';
-import { workloadLines } from './render-workload.js';
-import { formatDuration, printable } from '../../core/base/text.js';
-import type { Drawing } from '../terminal/output.js';
-import { wrapText } from '../terminal/wrap-text.js';
+import { decidedPerSecond } from '../../core/management/admin/events/cluster-events.ts';
+import type { ClusterOverview } from '../../core/management/admin/status/cluster-overview.ts';
+import { describeGateway } from '../../core/management/admin/status/gateway-overview.ts';
+import { counted } from '../terminal/counted.ts';
+import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.ts';
+import { drawCluster, hasOddLink } from './draw-cluster.ts';
+import { busyClientLines } from './draw-busy-clients.ts';
+import { workloadLines } from './render-workload.ts';
+import { formatDuration, printable } from '../../core/base/text.ts';
+import type { Drawing } from '../terminal/output.ts';
+import { wrapText } from '../terminal/wrap-text.ts';
 
 export interface Sample {
   readonly atMs: number;

@@ -1,8 +1,8 @@
 /** Formats cluster events with their times, for `top` and `why`. */
 
-import { describePastEvent } from '../../core/management/admin/events/describe-events.js';
-import type { Past } from '../../core/management/admin/events/past-events.js';
-import { formatDuration } from '../../core/base/text.js';
+import { describePastEvent } from '../../core/management/admin/events/describe-events.ts';
+import type { Past } from '../../core/management/admin/events/past-events.ts';
+import { formatDuration } from '../../core/base/text.ts';
 
 /** An event in words, as `top` shows it. */
 export interface TimedLine {

@@ -2,10 +2,10 @@
 
 import { hostname } from 'node:os';
 
-import { advice, omnikv, renderLines, type Action } from '../../core/base/advice/index.js';
-import { printable } from '../../core/base/text.js';
-import type { ClusterExplanation } from '../../core/management/admin/index.js';
-import type { Output } from '../terminal/output.js';
+import { advice, omnikv, renderLines, type Action } from '../../core/base/advice/index.ts';
+import { printable } from '../../core/base/text.ts';
+import type { ClusterExplanation } from '../../core/management/admin/index.ts';
+import type { Output } from '../terminal/output.ts';
 
 interface LoggedFlush {
   readonly atEpochMs: number;

@@ -5,9 +5,9 @@
  * recovery (D23).
  */
 
-import type { InspectedItem, LogProblem } from '../../core/io/storage/index.js';
-import { compareBallots, parseBallot } from '../../core/logic/omnipaxos/model/ballot.js';
-import type { LogEntry } from './log-entry.js';
+import type { InspectedItem, LogProblem } from '../../core/io/storage/index.ts';
+import { compareBallots, parseBallot } from '../../core/logic/omnipaxos/model/ballot.ts';
+import type { LogEntry } from './log-entry.ts';
 
 type Inspected<Kind extends InspectedItem['kind']> = Extract<InspectedItem, { kind: Kind }>;
 

@@ -5,13 +5,13 @@
  * as bytes; validating the log is left to the storage module.
  */
 
-import type { Command } from '../../core/logic/kv/operations/command.js';
-import type { Operation } from '../../core/logic/kv/operations/index.js';
-import { decodeCommand } from '../../core/logic/wire/index.js';
-import { formatOperation } from '../verbs/index.js';
-import type { JsonObject } from '../terminal/output.js';
-import { describeEffects, effectsToJson } from './redis-effects.js';
-import { isValue, valueToJson } from '../terminal/render-value.js';
+import type { Command } from '../../core/logic/kv/operations/command.ts';
+import type { Operation } from '../../core/logic/kv/operations/index.ts';
+import { decodeCommand } from '../../core/logic/wire/index.ts';
+import { formatOperation } from '../verbs/index.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { describeEffects, effectsToJson } from './redis-effects.ts';
+import { isValue, valueToJson } from '../terminal/render-value.ts';
 
 export interface LogEntry {
   readonly index: number;

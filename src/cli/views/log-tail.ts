@@ -7,7 +7,7 @@
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
-import { hasCode } from '../../core/base/errors.js';
+import { hasCode } from '../../core/base/errors.ts';
 
 const BLOCK_BYTES = 64 * 1024;
 

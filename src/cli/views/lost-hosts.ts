@@ -9,12 +9,12 @@ import {
   omnikv,
   type Action,
   type HostAddress,
-} from '../../core/base/advice/index.js';
-import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.js';
-import { defaultListen } from '../../core/io/founding/index.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
-import type { ClusterExplanation } from '../../core/management/admin/index.js';
-import type { RecoveryStep } from './recovery-steps.js';
+} from '../../core/base/advice/index.ts';
+import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.ts';
+import { defaultListen } from '../../core/io/founding/index.ts';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
+import type { ClusterExplanation } from '../../core/management/admin/index.ts';
+import type { RecoveryStep } from './recovery-steps.ts';
 
 interface Host extends HostAddress {
   readonly pid: number;

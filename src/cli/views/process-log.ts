@@ -2,9 +2,9 @@
 
 import { statSync } from 'node:fs';
 
-import { crashFileOf } from '../../core/io/platform/node/file-logger.js';
-import { LogTail } from './log-tail.js';
-import { parseLogLine, sortByTime, type LogLine } from './render-log-line.js';
+import { crashFileOf } from '../../core/io/platform/node/file-logger.ts';
+import { LogTail } from './log-tail.ts';
+import { parseLogLine, sortByTime, type LogLine } from './render-log-line.ts';
 
 export class ProcessLog {
   readonly #pid: LogLine['pid'];

@@ -1,11 +1,11 @@
 /** Reads a cluster's past events from the ends of its nodes' logs. */
 
-import { isRemote, type ReachedCluster } from '../../core/management/cluster/index.js';
-import { LogTail } from './log-tail.js';
-import { loggerFileOf } from '../base/node-config-file.js';
-import { pastEventsOf, type Past } from '../../core/management/admin/events/past-events.js';
-import { fetchRemoteLines } from '../../core/management/admin/events/remote-events.js';
-import { parseLogLine } from './render-log-line.js';
+import { isRemote, type ReachedCluster } from '../../core/management/cluster/index.ts';
+import { LogTail } from './log-tail.ts';
+import { loggerFileOf } from '../base/node-config-file.ts';
+import { pastEventsOf, type Past } from '../../core/management/admin/events/past-events.ts';
+import { fetchRemoteLines } from '../../core/management/admin/events/remote-events.ts';
+import { parseLogLine } from './render-log-line.ts';
 
 /** The default number of lines to read from the log of each node on this host. */
 const LAST_LINES = 400;

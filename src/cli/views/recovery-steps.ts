@@ -7,9 +7,9 @@ import {
   type Advice,
   type Audience,
   type Line,
-} from '../../core/base/advice/index.js';
-import { printable } from '../../core/base/text.js';
-import type { Output } from '../terminal/output.js';
+} from '../../core/base/advice/index.ts';
+import { printable } from '../../core/base/text.ts';
+import type { Output } from '../terminal/output.ts';
 
 export interface RecoveryStep {
   readonly text: Advice;

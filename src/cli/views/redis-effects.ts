@@ -1,10 +1,10 @@
 /** Renders the effects of Redis commands in a log entry, for `omnikv entries`. */
 
-import { textOfBytes, type ByteString } from '../../core/base/codec/byte-string.js';
-import { DecodeFailure } from '../../core/base/codec/decode-failure.js';
-import { readEffects } from '../../core/logic/kv/redis/effect-codec.js';
-import { isFlushNote } from '../../core/logic/kv/redis/flush-note.js';
-import type { Effect } from '../../core/logic/kv/redis/model/effect.js';
+import { textOfBytes, type ByteString } from '../../core/base/codec/byte-string.ts';
+import { DecodeFailure } from '../../core/base/codec/decode-failure.ts';
+import { readEffects } from '../../core/logic/kv/redis/effect-codec.ts';
+import { isFlushNote } from '../../core/logic/kv/redis/flush-note.ts';
+import type { Effect } from '../../core/logic/kv/redis/model/effect.ts';
 
 const MAX_DESCRIBED = 8;
 const MAX_NAME_LENGTH = 64;

@@ -1,11 +1,11 @@
 /** What `member abandon` says before and after the change. */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
-import type { Abandonment, MemberReport } from '../../core/management/admin/index.js';
-import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.js';
-import type { Output } from '../terminal/output.js';
-import { renderMembers } from './render-members.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
+import type { Abandonment, MemberReport } from '../../core/management/admin/index.ts';
+import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.ts';
+import type { Output } from '../terminal/output.ts';
+import { renderMembers } from './render-members.ts';
 
 export function describeAbandonment(
   { lost, zone, survivors }: Abandonment,

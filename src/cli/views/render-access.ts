@@ -5,10 +5,10 @@ import {
   stateOfInvitation,
   type CreatedInvitation,
   type ReplacedHost,
-} from '../../core/management/admin/index.js';
-import type { JoinReport } from '../../core/management/cluster/index.js';
-import { advice, omnikv, renderAdvice, START_NEW_NODE } from '../../core/base/advice/index.js';
-import { DEFAULT_PORT } from '../../core/base/endpoint.js';
+} from '../../core/management/admin/index.ts';
+import type { JoinReport } from '../../core/management/cluster/index.ts';
+import { advice, omnikv, renderAdvice, START_NEW_NODE } from '../../core/base/advice/index.ts';
+import { DEFAULT_PORT } from '../../core/base/endpoint.ts';
 import {
   prefixesOf,
   type CertificateAccess,
@@ -17,9 +17,9 @@ import {
   type Offer,
   type User,
   type UserOffer,
-} from '../../core/logic/kv/model/access.js';
-import { renderTable, type JsonObject, type Output } from '../terminal/output.js';
-import { keyToWord } from './render-changes.js';
+} from '../../core/logic/kv/model/access.ts';
+import { renderTable, type JsonObject, type Output } from '../terminal/output.ts';
+import { keyToWord } from './render-changes.ts';
 
 export function renderInvitation(
   output: Output,

@@ -1,9 +1,9 @@
 /** What `restore`, `import`, `export` and `undo` say about the TTLs in a backup. */
 
-import type { Ageing, FieldCounts } from '../../core/tools/backup/ageing.js';
-import { formatDuration } from '../../core/base/text.js';
-import { counted } from '../terminal/counted.js';
-import type { Output } from '../terminal/output.js';
+import type { Ageing, FieldCounts } from '../../core/tools/backup/ageing.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import { counted } from '../terminal/counted.ts';
+import type { Output } from '../terminal/output.ts';
 
 interface AgedKeys {
   readonly ageing: Ageing;

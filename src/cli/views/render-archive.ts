@@ -1,6 +1,6 @@
 /** What `backup --follow`, `entries`, `restore` and `export` say about an archive. */
 
-import { advice, again } from '../../core/base/advice/index.js';
+import { advice, again } from '../../core/base/advice/index.ts';
 import {
   checkArchive,
   countParts,
@@ -15,11 +15,11 @@ import {
   type Catalog,
   type GapCause,
   type Search,
-} from '../../core/tools/archive/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { formatBytes, printable } from '../../core/base/text.js';
-import { counted } from '../terminal/counted.js';
-import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
+} from '../../core/tools/archive/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { formatBytes, printable } from '../../core/base/text.ts';
+import { counted } from '../terminal/counted.ts';
+import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.ts';
 
 const GAP_CAUSES: Readonly<Record<GapCause, string>> = {
   compacted: 'the cluster no longer has the entries that follow',

@@ -1,17 +1,17 @@
 /** Describes the certificate authority and its rotation. */
 
-import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import { isIssuedByCluster } from '../../core/logic/wire/node-status.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.ts';
+import { isIssuedByCluster } from '../../core/logic/wire/node-status.ts';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
 import type {
   AuthorityOverview,
   ClusterStatus,
   StepReport,
-} from '../../core/management/admin/index.js';
-import { keyHolderProblem } from '../../core/management/admin/findings/readings/authority.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { noteFinding } from './render-findings.js';
+} from '../../core/management/admin/index.ts';
+import { keyHolderProblem } from '../../core/management/admin/findings/readings/authority.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { noteFinding } from './render-findings.ts';
 
 const PHASES = {
   both: 'the nodes trust both authorities, and present the old one',

@@ -1,8 +1,8 @@
 /** The events of a watch, as lines and as JSON. */
 
-import type { WatchEvent } from '../../core/runtime/client/coordination/watch-stream.js';
-import type { JsonObject } from '../terminal/output.js';
-import { scanKey, valueToJson, valueToLine } from '../terminal/render-value.js';
+import type { WatchEvent } from '../../core/runtime/client/coordination/watch-stream.ts';
+import type { JsonObject } from '../terminal/output.ts';
+import { scanKey, valueToJson, valueToLine } from '../terminal/render-value.ts';
 
 export function changeToLine(event: WatchEvent): string {
   switch (event.type) {

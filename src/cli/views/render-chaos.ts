@@ -1,10 +1,10 @@
 /** Renders the actions and the final report of `chaos`. */
 
-import type { ChaosAction, ChaosReport } from '../../core/management/cluster/index.js';
-import { formatDuration } from '../../core/base/text.js';
-import { describeCatchUp } from './render-report.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject } from '../terminal/output.js';
+import type { ChaosAction, ChaosReport } from '../../core/management/cluster/index.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import { describeCatchUp } from './render-report.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject } from '../terminal/output.ts';
 
 export function describeAction(action: ChaosAction): string {
   return `${(action.atMs / 1_000).toFixed(3).padStart(9)} s  ${describeStep(action)}`;

@@ -5,12 +5,12 @@
  * healed.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { diskFaultToJson, type DisksReport } from '../../core/management/admin/index.js';
-import type { NodeDiskFault } from '../../core/logic/wire/disk-fault.js';
-import type { Output } from '../terminal/output.js';
-import { diskFaultLines, healedDiskLines } from './render-faults.js';
-import { noteUnreached, startOfFault } from './render-links.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { diskFaultToJson, type DisksReport } from '../../core/management/admin/index.ts';
+import type { NodeDiskFault } from '../../core/logic/wire/disk-fault.ts';
+import type { Output } from '../terminal/output.ts';
+import { diskFaultLines, healedDiskLines } from './render-faults.ts';
+import { noteUnreached, startOfFault } from './render-links.ts';
 
 /** `durationMs` is the value of --for. */
 export function renderBrokenDisks(

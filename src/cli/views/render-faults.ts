@@ -5,10 +5,10 @@
  * are merged, in the syntax that commands accept: `1-3` for both directions, `1>3` for one.
  */
 
-import { diskFaultWords, faultWords } from '../../core/management/admin/events/describe-fault.js';
-import { formatDuration } from '../../core/base/text.js';
-import type { NodeDiskFault } from '../../core/logic/wire/disk-fault.js';
-import type { DirectedFault } from '../../core/logic/wire/link-fault.js';
+import { diskFaultWords, faultWords } from '../../core/management/admin/events/describe-fault.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import type { NodeDiskFault } from '../../core/logic/wire/disk-fault.ts';
+import type { DirectedFault } from '../../core/logic/wire/link-fault.ts';
 
 /** Formats faults as `1-3 cut` or `1>3 delay 50 ms ± 10 ms, drop 5 %, heals in 12 s`. */
 export function renderFaults(faults: readonly DirectedFault[], nowEpochMs: number): string[] {

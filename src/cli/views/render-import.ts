@@ -1,16 +1,16 @@
 /** What commands say about the keys that they replace, keep or skip. */
 
-import { advice, again, type Advice, type FlagChanges } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { printable } from '../../core/base/text.js';
+import { advice, again, type Advice, type FlagChanges } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { printable } from '../../core/base/text.ts';
 import {
   describeLibraries,
   type ImportData,
   type ImportMode,
   type Mixture,
-} from '../../core/tools/import/index.js';
-import { quoteKey, type KeyPlace } from '../../core/tools/redis-transfer/key-piece.js';
-import { counted } from '../terminal/counted.js';
+} from '../../core/tools/import/index.ts';
+import { quoteKey, type KeyPlace } from '../../core/tools/redis-transfer/key-piece.ts';
+import { counted } from '../terminal/counted.ts';
 
 interface SomeKeys {
   readonly count: number;

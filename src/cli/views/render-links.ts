@@ -4,16 +4,16 @@
  * `faults` lists all faults after the command, and `changed` lists those that it added or healed.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
 import {
   diskFaultToJson,
   type HealAllReport,
   type LinksReport,
   type ScenarioReport,
   faultToJson,
-} from '../../core/management/admin/index.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { faultLines, healedDiskLines, healedLines } from './render-faults.js';
+} from '../../core/management/admin/index.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { faultLines, healedDiskLines, healedLines } from './render-faults.ts';
 
 /**
  * Returns the time from which a new fault's remaining time is counted. The value of --for is thus

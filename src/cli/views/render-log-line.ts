@@ -5,10 +5,10 @@
  * dying process may print anything.
  */
 
-import { isObject, parseJson } from '../../core/base/json.js';
-import { printable } from '../../core/base/text.js';
-import { toJson } from '../terminal/output.js';
-import type { JsonObject } from '../terminal/output.js';
+import { isObject, parseJson } from '../../core/base/json.ts';
+import { printable } from '../../core/base/text.ts';
+import { toJson } from '../terminal/output.ts';
+import type { JsonObject } from '../terminal/output.ts';
 
 /** The JSON field that names each of the other processes. */
 const COMPANIONS = { redis: 'gateway', backup: 'archiver' } as const;

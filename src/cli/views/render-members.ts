@@ -1,14 +1,14 @@
 /** Renders the members of a cluster, and the result of a membership change. */
 
-import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.js';
-import type { ClusterStatus, MemberReport } from '../../core/management/admin/index.js';
-import { overviewOf } from '../../core/management/admin/status/cluster-overview.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
-import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.js';
-import type { Configuration } from '../../core/base/membership.js';
-import { counted } from '../terminal/counted.js';
-import { renderTable, type Output } from '../terminal/output.js';
-import { describeNonMember } from './draw-cluster.js';
+import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.ts';
+import type { ClusterStatus, MemberReport } from '../../core/management/admin/index.ts';
+import { overviewOf } from '../../core/management/admin/status/cluster-overview.ts';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
+import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.ts';
+import type { Configuration } from '../../core/base/membership.ts';
+import { counted } from '../terminal/counted.ts';
+import { renderTable, type Output } from '../terminal/output.ts';
+import { describeNonMember } from './draw-cluster.ts';
 
 const HEADER = ['NODE', 'STANDING', 'PROCESS', 'DECIDED'] as const;
 

@@ -1,9 +1,9 @@
 /** Says what a restore means for the cluster that it replaces. */
 
-import { OLDEST_SUPPORTED_RELEASE } from '../../core/base/releases.js';
-import { OPERATOR_LEVEL } from '../../core/logic/kv/model/format-constants.js';
-import type { RestoreReport } from '../../core/tools/backup/index.js';
-import type { Output } from '../terminal/output.js';
+import { OLDEST_SUPPORTED_RELEASE } from '../../core/base/releases.ts';
+import { OPERATOR_LEVEL } from '../../core/logic/kv/model/format-constants.ts';
+import type { RestoreReport } from '../../core/tools/backup/index.ts';
+import type { Output } from '../terminal/output.ts';
 
 export function notePredecessors(
   output: Output,

@@ -1,13 +1,13 @@
 /** What `undo`, `import --replace` and `replaced` say about a replacement. */
 
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { textOfBytes } from '../../core/base/codec/byte-string.js';
-import { printable } from '../../core/base/text.js';
-import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.js';
-import { describeLibraries, type ImportData, type Preview } from '../../core/tools/import/index.js';
-import { counted } from '../terminal/counted.js';
-import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.js';
-import { listFewKeys } from './render-import.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { textOfBytes } from '../../core/base/codec/byte-string.ts';
+import { printable } from '../../core/base/text.ts';
+import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.ts';
+import { describeLibraries, type ImportData, type Preview } from '../../core/tools/import/index.ts';
+import { counted } from '../terminal/counted.ts';
+import { quoteForMessage, type JsonObject, type Output } from '../terminal/output.ts';
+import { listFewKeys } from './render-import.ts';
 
 const LONG_PAUSE = 'all clients may wait for more than a second';
 const PAUSE_NOTES = {

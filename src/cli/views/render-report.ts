@@ -3,9 +3,9 @@
  * JSON.
  */
 
-import type { OmnikvError } from '../../core/base/errors.js';
-import { AnsweredError } from '../terminal/answered-error.js';
-import { advice, omnikv, recoverNodes, renderAdvice } from '../../core/base/advice/index.js';
+import type { OmnikvError } from '../../core/base/errors.ts';
+import { AnsweredError } from '../terminal/answered-error.ts';
+import { advice, omnikv, recoverNodes, renderAdvice } from '../../core/base/advice/index.ts';
 import type {
   LocalCluster,
   PauseReport,
@@ -13,10 +13,10 @@ import type {
   ResumeReport,
   StartReport,
   StopReport,
-} from '../../core/management/cluster/index.js';
-import { counted } from '../terminal/counted.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
-import type { JsonObject, Output } from '../terminal/output.js';
+} from '../../core/management/cluster/index.ts';
+import { counted } from '../terminal/counted.ts';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
 
 /**
  * Nodes that needed no action are reported in notes, and the exit status is still 0. `more` prints

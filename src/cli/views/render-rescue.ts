@@ -1,24 +1,24 @@
 /** What `rescue` says before and after the change. */
 
-import { advice, omnikv, START_NEW_NODE, startNodes } from '../../core/base/advice/index.js';
-import { formatDuration } from '../../core/base/text.js';
-import { nodesWithHosts } from '../../core/management/admin/index.js';
-import { formatTime } from '../../core/tools/archive/index.js';
-import type { RestoreReport } from '../../core/tools/backup/index.js';
+import { advice, omnikv, START_NEW_NODE, startNodes } from '../../core/base/advice/index.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import { nodesWithHosts } from '../../core/management/admin/index.ts';
+import { formatTime } from '../../core/tools/archive/index.ts';
+import type { RestoreReport } from '../../core/tools/backup/index.ts';
 import type {
   Proposal,
   Rehearsal,
   RescueRecord,
   Restored,
   Sources,
-} from '../../core/tools/rescue/index.js';
-import { counted } from '../terminal/counted.js';
-import type { JsonObject, Output } from '../terminal/output.js';
-import { joinAgain } from './lost-hosts.js';
-import { printSteps, renderSteps, type RecoveryStep } from './recovery-steps.js';
-import { describeAbandonment } from './render-abandonment.js';
-import { noteAgeing } from './render-ageing.js';
-import { notePredecessors } from './render-predecessors.js';
+} from '../../core/tools/rescue/index.ts';
+import { counted } from '../terminal/counted.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
+import { joinAgain } from './lost-hosts.ts';
+import { printSteps, renderSteps, type RecoveryStep } from './recovery-steps.ts';
+import { describeAbandonment } from './render-abandonment.ts';
+import { noteAgeing } from './render-ageing.ts';
+import { notePredecessors } from './render-predecessors.ts';
 
 /** The sentences before the question, and the question without its choices. */
 export function describeProposal(

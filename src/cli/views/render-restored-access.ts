@@ -1,10 +1,10 @@
 /** Tells which clients a restored cluster still admits, and what the others must do. */
 
-import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
-import { SUCCESSOR_WAIT_MS } from '../../core/base/limits.js';
-import type { AccessState, Grant, User } from '../../core/logic/kv/model/access.js';
-import type { RestoreReport } from '../../core/tools/backup/index.js';
-import type { JsonObject, Output } from '../terminal/output.js';
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.ts';
+import { SUCCESSOR_WAIT_MS } from '../../core/base/limits.ts';
+import type { AccessState, Grant, User } from '../../core/logic/kv/model/access.ts';
+import type { RestoreReport } from '../../core/tools/backup/index.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
 
 export interface RestoredAccess {
   /** The Redis users of the latest state that is known of the old cluster. */

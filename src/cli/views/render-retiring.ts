@@ -1,12 +1,12 @@
 /** Says what a rotation or a removal means for the old hosts of a restored cluster. */
 
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
 import {
   retiringEndsFor,
   retiringNodes,
   type RetiringReports,
-} from '../../core/management/admin/index.js';
-import type { Output } from '../terminal/output.js';
+} from '../../core/management/admin/index.ts';
+import type { Output } from '../terminal/output.ts';
 
 export function noteRetiringAfterSwitch(output: Output, reports: RetiringReports): void {
   for (const [clusterId, pids] of retiringNodes(reports)) {

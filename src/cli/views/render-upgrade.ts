@@ -1,13 +1,13 @@
 /** Renders the state of an upgrade. */
 
-import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../core/base/advice/index.js';
-import { LOWEST_SERVED_LEVEL } from '../../core/logic/kv/model/format-constants.js';
+import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../core/base/advice/index.ts';
+import { LOWEST_SERVED_LEVEL } from '../../core/logic/kv/model/format-constants.ts';
 import {
   firstReleaseOf,
   obstacleToFinish,
   type UpgradeOverview,
-} from '../../core/management/admin/index.js';
-import { renderTable, type JsonObject } from '../terminal/output.js';
+} from '../../core/management/admin/index.ts';
+import { renderTable, type JsonObject } from '../terminal/output.ts';
 
 export function upgradeLines(upgrade: UpgradeOverview): string[] {
   const { nodes, gateways, archiver, level, highestLevel } = upgrade;

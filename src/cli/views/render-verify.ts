@@ -2,10 +2,10 @@
  * Renders the result of `verify`: one line if all states are equal, otherwise one line per node.
  */
 
-import { again, omnikv } from '../../core/base/advice/index.js';
-import type { VerifyReport } from '../../core/management/admin/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import type { JsonObject, Output } from '../terminal/output.js';
+import { again, omnikv } from '../../core/base/advice/index.ts';
+import type { VerifyReport } from '../../core/management/admin/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import type { JsonObject, Output } from '../terminal/output.ts';
 
 export function renderVerify(output: Output, report: VerifyReport): void {
   const compared = report.nodes.filter((node) => node.digest !== undefined);

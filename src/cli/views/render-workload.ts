@@ -1,13 +1,13 @@
 /** The lines of `status` and `top` about hosts, memory and Redis commands. */
 
-import { formatBytes, printable } from '../../core/base/text.js';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.js';
+import { formatBytes, printable } from '../../core/base/text.ts';
+import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
 import type {
   ClusterOverview,
   NodeOverview,
-} from '../../core/management/admin/status/cluster-overview.js';
-import { counted } from '../terminal/counted.js';
-import { wrapText } from '../terminal/wrap-text.js';
+} from '../../core/management/admin/status/cluster-overview.ts';
+import { counted } from '../terminal/counted.ts';
+import { wrapText } from '../terminal/wrap-text.ts';
 
 export function workloadLines(
   { nodes, gateways = [] }: ClusterOverview,

@@ -1,17 +1,17 @@
 /** The error that sets the exit status of `why`. */
 
-import { omnikv, showLogs } from '../../core/base/advice/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv, showLogs } from '../../core/base/advice/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   adviceIn,
   blockedWritesError,
   hasRetired,
   withImpact,
-} from '../../core/management/admin/findings/findings.js';
-import { checkHosts } from '../../core/management/admin/findings/readings/members.js';
-import type { ClusterExplanation } from '../../core/management/admin/index.js';
-import { lostMajority } from './render-status.js';
-import { commandsOf } from './render-why.js';
+} from '../../core/management/admin/findings/findings.ts';
+import { checkHosts } from '../../core/management/admin/findings/readings/members.ts';
+import type { ClusterExplanation } from '../../core/management/admin/index.ts';
+import { lostMajority } from './render-status.ts';
+import { commandsOf } from './render-why.ts';
 
 const MOVED =
   'If the addresses have changed, give the new ones in --members, or as seeds in config/cluster.toml, and restart the nodes.';

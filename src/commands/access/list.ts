@@ -1,7 +1,7 @@
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { renderAccess } from '../../cli/views/render-access.js';
-import { listUsers } from '../../core/management/admin/index.js';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { renderAccess } from '../../cli/views/render-access.ts';
+import { listUsers } from '../../core/management/admin/index.ts';
 
 export default class AccessList extends StoreCommand {
   static override readonly effect = 'reads';

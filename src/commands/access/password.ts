@@ -1,15 +1,15 @@
 import { string as argument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
-import { advice, omnikv } from '../../core/base/advice/index.js';
-import { indexFlag, timeoutFlag } from '../../cli/base/flags.js';
-import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.js';
-import { usageError } from '../../cli/base/to-omnikv-error.js';
-import { gatewayUrlOf, requirePasswords } from '../../cli/gateway-port.js';
-import { readFlagText } from '../../cli/operations/read-input.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { renderPassword } from '../../cli/views/render-access.js';
-import { addSecondPassword, createUser } from '../../core/management/admin/index.js';
-import { makePrivateIfNew } from '../../core/tools/files/index.js';
+import { advice, omnikv } from '../../core/base/advice/index.ts';
+import { indexFlag, timeoutFlag } from '../../cli/base/flags.ts';
+import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.ts';
+import { usageError } from '../../cli/base/to-omnikv-error.ts';
+import { gatewayUrlOf, requirePasswords } from '../../cli/gateway-port.ts';
+import { readFlagText } from '../../cli/operations/read-input.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { renderPassword } from '../../cli/views/render-access.ts';
+import { addSecondPassword, createUser } from '../../core/management/admin/index.ts';
+import { makePrivateIfNew } from '../../core/tools/files/index.ts';
 
 export default class AccessPassword extends StoreCommand {
   static override summary = 'Create a Redis user with a random or a chosen password.';

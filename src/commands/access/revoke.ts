@@ -1,8 +1,8 @@
 import { string } from '@oclif/core/args';
 import { option } from '@oclif/core/flags';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { revokeAccess, revokePassword } from '../../core/management/admin/index.js';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { revokeAccess, revokePassword } from '../../core/management/admin/index.ts';
 
 export default class AccessRevoke extends StoreCommand {
   static override summary = "Revoke a client's credential, a Redis user or an invitation.";

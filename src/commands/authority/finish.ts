@@ -1,7 +1,7 @@
 import { boolean } from '@oclif/core/flags';
-import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { authorityToJson, noteFinished } from '../../cli/views/render-authority.js';
-import { finishRotation } from '../../core/management/admin/index.js';
+import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import { authorityToJson, noteFinished } from '../../cli/views/render-authority.ts';
+import { finishRotation } from '../../core/management/admin/index.ts';
 
 export default class AuthorityFinish extends AuthorityCommand {
   static override summary = 'Retire the old authority, and delete its key.';

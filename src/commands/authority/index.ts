@@ -1,12 +1,12 @@
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
 import {
   authorityLines,
   authorityToJson,
   noteKeyHolders,
   nextRotationStep,
-} from '../../cli/views/render-authority.js';
-import { readAuthorityOverview, whyNodesAreBehind } from '../../core/management/admin/index.js';
+} from '../../cli/views/render-authority.ts';
+import { readAuthorityOverview, whyNodesAreBehind } from '../../core/management/admin/index.ts';
 
 export default class Authority extends StoreCommand {
   static override readonly effect = 'reads';

@@ -1,9 +1,9 @@
 import { boolean } from '@oclif/core/flags';
-import { advice, elsewhere, omnikv } from '../../core/base/advice/index.js';
-import { rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { formatEndpoint } from '../../core/base/endpoint.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { advice, elsewhere, omnikv } from '../../core/base/advice/index.ts';
+import { rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { formatEndpoint } from '../../core/base/endpoint.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   connectToCluster,
   fetchRenewedFile,
@@ -13,7 +13,7 @@ import {
   reachesQuorum,
   renewCredentials,
   type RemoteCluster,
-} from '../../core/management/cluster/index.js';
+} from '../../core/management/cluster/index.ts';
 
 export default class AuthorityRenew extends StoreCommand {
   static override summary = "Renew a client's certificate after a rotation or restore.";

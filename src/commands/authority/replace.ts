@@ -2,12 +2,12 @@ import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 
 import { boolean, string } from '@oclif/core/flags';
-import { advice, again, omnikv } from '../../core/base/advice/index.js';
-import { rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { hidePath } from '../../cli/base/publish-guard.js';
-import { usageError } from '../../cli/base/to-omnikv-error.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { ask, canAsk } from '../../cli/terminal/ask.js';
+import { advice, again, omnikv } from '../../core/base/advice/index.ts';
+import { rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import { hidePath } from '../../cli/base/publish-guard.ts';
+import { usageError } from '../../cli/base/to-omnikv-error.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { ask, canAsk } from '../../cli/terminal/ask.ts';
 import {
   authorityToJson,
   describeFinish,
@@ -15,26 +15,26 @@ import {
   noteFinished,
   noteVerifiedGateways,
   verifiedGateways,
-} from '../../cli/views/render-authority.js';
-import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { workingDirectory } from '../../core/io/platform/surroundings.js';
-import type { PublicAuthority } from '../../core/logic/kv/model/authority.js';
+} from '../../cli/views/render-authority.ts';
+import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { workingDirectory } from '../../core/io/platform/surroundings.ts';
+import type { PublicAuthority } from '../../core/logic/kv/model/authority.ts';
 import {
   collectStatus,
   readAuthorityOverview,
   readRetiring,
   replaceAuthority,
   type StepReport,
-} from '../../core/management/admin/index.js';
+} from '../../core/management/admin/index.ts';
 import {
   readOwnAuthority,
   requireFreeForCopy,
   saveAuthority,
   type LocalCluster,
-} from '../../core/management/cluster/index.js';
-import { writeOutput } from '../../core/tools/files/index.js';
-import type { Client } from '../../core/runtime/client/index.js';
+} from '../../core/management/cluster/index.ts';
+import { writeOutput } from '../../core/tools/files/index.ts';
+import type { Client } from '../../core/runtime/client/index.ts';
 
 interface Choices {
   /** Undefined for standard output. */

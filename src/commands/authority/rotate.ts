@@ -1,6 +1,6 @@
-import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
-import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.js';
-import { rotateAuthority } from '../../core/management/admin/index.js';
+import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.ts';
+import { rotateAuthority } from '../../core/management/admin/index.ts';
 
 export default class AuthorityRotate extends AuthorityCommand {
   static override summary = 'Create a new authority, which the nodes trust too.';

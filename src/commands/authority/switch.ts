@@ -1,19 +1,19 @@
 import { boolean } from '@oclif/core/flags';
-import { again, omnikv } from '../../core/base/advice/index.js';
-import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.js';
-import type { StoreFlags } from '../../cli/operations/store-command.js';
-import { ask, canAsk } from '../../cli/terminal/ask.js';
-import { counted } from '../../cli/terminal/counted.js';
-import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.js';
-import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { again, omnikv } from '../../core/base/advice/index.ts';
+import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import type { StoreFlags } from '../../cli/operations/store-command.ts';
+import { ask, canAsk } from '../../cli/terminal/ask.ts';
+import { counted } from '../../cli/terminal/counted.ts';
+import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.ts';
+import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   awaitSwitchable,
   readRetiring,
   switchAuthority,
   switchBack,
   type StepReport,
-} from '../../core/management/admin/index.js';
+} from '../../core/management/admin/index.ts';
 
 export default class AuthoritySwitch extends AuthorityCommand {
   static override summary = 'Use only the new authority, or go back to the old.';

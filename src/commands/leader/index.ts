@@ -3,9 +3,9 @@
  * and is hidden because `status` shows the same.
  */
 
-import { ClusterCommand } from '../../cli/base/cluster-command.js';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { collectStatus, noLeaderError } from '../../core/management/admin/index.js';
+import { ClusterCommand } from '../../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { collectStatus, noLeaderError } from '../../core/management/admin/index.ts';
 
 export default class Leader extends ClusterCommand {
   static override readonly effect = 'reads';

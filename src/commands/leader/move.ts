@@ -1,9 +1,9 @@
 import { string } from '@oclif/core/args';
-import { omnikv } from '../../core/base/advice/index.js';
-import { ClusterCommand } from '../../cli/base/cluster-command.js';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { moveLeader } from '../../core/management/admin/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { ClusterCommand } from '../../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { moveLeader } from '../../core/management/admin/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 
 export default class LeaderMove extends ClusterCommand {
   static override summary = 'Transfer leadership to another node without downtime.';

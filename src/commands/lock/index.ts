@@ -1,12 +1,12 @@
 import { string as stringArgument } from '@oclif/core/args';
-import { omnikv } from '../../core/base/advice/index.js';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { FatalInterrupt } from '../../cli/job/fatal-interrupt.js';
-import { prepareJob, type ProcessEnd } from '../../cli/job/supervised-job.js';
-import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { quoteForMessage } from '../../cli/terminal/output.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { FatalInterrupt } from '../../cli/job/fatal-interrupt.ts';
+import { prepareJob, type ProcessEnd } from '../../cli/job/supervised-job.ts';
+import { lockFlags, openLocks, type Lock, type Locker } from '../../cli/operations/lock-flags.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { quoteForMessage } from '../../cli/terminal/output.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 
 /**
  * A lost lock is reported a tenth of the TTL before it can expire. The job may use half of that to

@@ -1,11 +1,11 @@
 import { string } from '@oclif/core/args';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { StoreCommand } from '../../cli/operations/store-command.js';
-import { renderTable } from '../../cli/terminal/output.js';
-import { scanKey } from '../../cli/terminal/render-value.js';
-import { keyToWord } from '../../cli/views/render-changes.js';
-import { formatDuration } from '../../core/base/text.js';
-import type { ListedTicket } from '../../core/logic/wire/client-messages.js';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { StoreCommand } from '../../cli/operations/store-command.ts';
+import { renderTable } from '../../cli/terminal/output.ts';
+import { scanKey } from '../../cli/terminal/render-value.ts';
+import { keyToWord } from '../../cli/views/render-changes.ts';
+import { formatDuration } from '../../core/base/text.ts';
+import type { ListedTicket } from '../../core/logic/wire/client-messages.ts';
 
 const HEADER = ['LOCK', 'STATE', 'TICKET', 'FENCE', 'LIMIT', 'EXPIRES', 'LABEL'];
 

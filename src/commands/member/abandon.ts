@@ -1,24 +1,24 @@
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { again } from '../../core/base/advice/index.js';
-import { byDefault, durationFlag } from '../../cli/base/flags.js';
-import { MemberCommand } from '../../cli/member-command.js';
-import { ask, canAsk } from '../../cli/terminal/ask.js';
-import { describeAbandonment, renderAbandoned } from '../../cli/views/render-abandonment.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { ABANDON_TIMEOUT_MS } from '../../core/base/limits.js';
+import { again } from '../../core/base/advice/index.ts';
+import { byDefault, durationFlag } from '../../cli/base/flags.ts';
+import { MemberCommand } from '../../cli/member-command.ts';
+import { ask, canAsk } from '../../cli/terminal/ask.ts';
+import { describeAbandonment, renderAbandoned } from '../../cli/views/render-abandonment.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { ABANDON_TIMEOUT_MS } from '../../core/base/limits.ts';
 import {
   abandonMembers,
   checkAbandonment,
   hostsOf,
   type Abandonment,
-} from '../../core/management/admin/index.js';
+} from '../../core/management/admin/index.ts';
 import {
   isRemote,
   localProvisioner,
   NO_PROVISIONER,
   type ReachedCluster,
-} from '../../core/management/cluster/index.js';
+} from '../../core/management/cluster/index.ts';
 
 export default class MemberAbandon extends MemberCommand {
   static override summary = 'Go on without half of the members, which are lost for good.';

@@ -1,7 +1,7 @@
-import { countFlag } from '../../cli/base/flags.js';
-import { newPlacementOf, placementFlags } from '../../cli/base/placement-flags.js';
-import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { MAX_INIT_NODES } from '../../core/base/limits.js';
+import { countFlag } from '../../cli/base/flags.ts';
+import { newPlacementOf, placementFlags } from '../../cli/base/placement-flags.ts';
+import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.ts';
+import { MAX_INIT_NODES } from '../../core/base/limits.ts';
 
 export default class MemberAdd extends MemberCommand {
   static override summary = 'Add new nodes to the cluster while clients work.';

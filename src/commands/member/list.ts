@@ -1,9 +1,9 @@
-import { omnikv, startNodes } from '../../core/base/advice/index.js';
-import { ClusterCommand } from '../../cli/base/cluster-command.js';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { memberTable } from '../../cli/views/render-members.js';
-import { collectStatus, statusToJson } from '../../core/management/admin/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { omnikv, startNodes } from '../../core/base/advice/index.ts';
+import { ClusterCommand } from '../../cli/base/cluster-command.ts';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { memberTable } from '../../cli/views/render-members.ts';
+import { collectStatus, statusToJson } from '../../core/management/admin/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 
 export default class MemberList extends ClusterCommand {
   static override readonly effect = 'reads';

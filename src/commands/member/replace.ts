@@ -1,15 +1,15 @@
-import { omnikv } from '../../core/base/advice/index.js';
-import { nodesArgument } from '../../cli/base/cluster-command.js';
-import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.js';
-import { renderInvitation } from '../../cli/views/render-access.js';
+import { omnikv } from '../../core/base/advice/index.ts';
+import { nodesArgument } from '../../cli/base/cluster-command.ts';
+import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.ts';
+import { renderInvitation } from '../../cli/views/render-access.ts';
 import {
   createInvitation,
   describeReplacedHost,
   hostsOf,
-} from '../../core/management/admin/index.js';
-import type { ReachedCluster } from '../../core/management/cluster/index.js';
-import { OmnikvError } from '../../core/base/errors.js';
-import { DEFAULT_INVITATION_MS } from '../../core/base/limits.js';
+} from '../../core/management/admin/index.ts';
+import type { ReachedCluster } from '../../core/management/cluster/index.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
+import { DEFAULT_INVITATION_MS } from '../../core/base/limits.ts';
 
 export default class MemberReplace extends MemberCommand {
   static override summary = 'Replace nodes with new ones, for example after a lost disk.';

@@ -1,15 +1,15 @@
 import { boolean } from '@oclif/core/flags';
-import { again, omnikv } from '../../core/base/advice/index.js';
-import { timeoutFlag } from '../../cli/base/flags.js';
-import { StoreCommand, type StoreFlags } from '../../cli/operations/store-command.js';
-import { ask, canAsk } from '../../cli/terminal/ask.js';
-import { OmnikvError } from '../../core/base/errors.js';
+import { again, omnikv } from '../../core/base/advice/index.ts';
+import { timeoutFlag } from '../../cli/base/flags.ts';
+import { StoreCommand, type StoreFlags } from '../../cli/operations/store-command.ts';
+import { ask, canAsk } from '../../cli/terminal/ask.ts';
+import { OmnikvError } from '../../core/base/errors.ts';
 import {
   checkFinish,
   finishUpgrade,
   firstReleaseOf,
   type FinishPlan,
-} from '../../core/management/admin/index.js';
+} from '../../core/management/admin/index.ts';
 
 export default class UpgradeFinish extends StoreCommand {
   static override summary = 'Raise the feature level, which rules out a rollback.';

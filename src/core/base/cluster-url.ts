@@ -3,8 +3,8 @@
  * rejects a list of hosts, so this file parses it by hand.
  */
 
-import { readTcpEndpoint, type TcpEndpoint } from './endpoint.js';
-import { OmnikvError } from './errors.js';
+import { readTcpEndpoint, type TcpEndpoint } from './endpoint.ts';
+import { OmnikvError } from './errors.ts';
 
 const MAX_SEEDS = 64;
 

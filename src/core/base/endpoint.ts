@@ -1,6 +1,6 @@
 /** The address of a node, and its text form. Only the transport connects to one. */
 
-import { OmnikvError } from './errors.js';
+import { OmnikvError } from './errors.ts';
 
 /** The port of an address that names none. */
 export const DEFAULT_PORT = 16_664;

@@ -18,9 +18,9 @@ import {
   stopNodes,
   UPGRADE_NODES,
   type Advice,
-} from './advice/index.js';
-import { EXIT, type ExitStatus } from './exit-status.js';
-import { OLDEST_SUPPORTED_RELEASE } from './releases.js';
+} from './advice/index.ts';
+import { EXIT, type ExitStatus } from './exit-status.ts';
+import { OLDEST_SUPPORTED_RELEASE } from './releases.ts';
 
 /** What `omnikv explain ID` shows. */
 export interface ErrorEntry {

@@ -3,9 +3,9 @@
  * the specific call that failed.
  */
 
-import { renderAll, type Advice } from './advice/index.js';
-import { adviceFor, describeError, isErrorId, type ErrorId } from './error-ids.js';
-import type { ExitStatus } from './exit-status.js';
+import { renderAll, type Advice } from './advice/index.ts';
+import { adviceFor, describeError, isErrorId, type ErrorId } from './error-ids.ts';
+import type { ExitStatus } from './exit-status.ts';
 
 export {
   adviceFor,
@@ -14,8 +14,8 @@ export {
   isErrorId,
   type ErrorEntry,
   type ErrorId,
-} from './error-ids.js';
-export { EXIT, type ExitStatus } from './exit-status.js';
+} from './error-ids.ts';
+export { EXIT, type ExitStatus } from './exit-status.ts';
 
 /** Optional details of an `OmnikvError`. */
 export interface OmnikvErrorOptions {

@@ -3,7 +3,7 @@
  * source of an identity (N15): `omnikv://CLUSTER_ID/node/2` or `omnikv://CLUSTER_ID/writer/shop`.
  */
 
-import { MAX_PID } from './limits.js';
+import { MAX_PID } from './limits.ts';
 
 export const CLIENT_ROLES = ['admin', 'writer', 'reader'] as const;
 

@@ -6,17 +6,17 @@
  * unless the name says ticks. A limit that protects memory is checked before anything is allocated.
  */
 
-export * from './limits/connections.js';
-export * from './limits/data.js';
-export * from './limits/event-loop.js';
-export * from './limits/log.js';
-export * from './limits/membership.js';
-export * from './limits/process.js';
-export * from './limits/protocol.js';
-export * from './limits/queue-metrics.js';
-export * from './limits/redis-execution.js';
-export * from './limits/redis-gateway.js';
-export * from './limits/requests.js';
-export * from './limits/snapshots.js';
-export * from './limits/time.js';
-export * from './limits/watches.js';
+export * from './limits/connections.ts';
+export * from './limits/data.ts';
+export * from './limits/event-loop.ts';
+export * from './limits/log.ts';
+export * from './limits/membership.ts';
+export * from './limits/process.ts';
+export * from './limits/protocol.ts';
+export * from './limits/queue-metrics.ts';
+export * from './limits/redis-execution.ts';
+export * from './limits/redis-gateway.ts';
+export * from './limits/requests.ts';
+export * from './limits/snapshots.ts';
+export * from './limits/time.ts';
+export * from './limits/watches.ts';

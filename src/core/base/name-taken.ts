@@ -1,4 +1,4 @@
-import { OmnikvError } from './errors.js';
+import { OmnikvError } from './errors.ts';
 
 /** The error for another program's file at a path that a cluster needs (S15). */
 export function nameTaken(path: string): OmnikvError {

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { OmnikvError } from './errors.js';
+import { OmnikvError } from './errors.ts';
 
 let root: string | undefined;
 

@@ -2,8 +2,8 @@
  * Advice for a failed system call, by its errno. Most failures have nothing to do with the disk.
  */
 
-import { advice, recoverNodes, type Advice } from './advice/index.js';
-import { codeOf, hasCode, isError, OmnikvError, reasonOf } from './errors.js';
+import { advice, recoverNodes, type Advice } from './advice/index.ts';
+import { codeOf, hasCode, isError, OmnikvError, reasonOf } from './errors.ts';
 
 const ACCESS =
   'Check the owner and the permissions of that path (ls -ld), and which user runs omnikv.';

@@ -1,8 +1,8 @@
 /** String helpers: UTF-8 length, edit distance, number formatting, escaping and shell quoting. */
 
-import { printable, printableLine } from './text/escape.js';
+import { printable, printableLine } from './text/escape.ts';
 
-export * from './text/escape.js';
+export * from './text/escape.ts';
 
 /**
  * The length of `text` in UTF-8 bytes, or -1 if it has a lone surrogate, which UTF-8 cannot encode.

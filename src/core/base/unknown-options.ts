@@ -1,5 +1,5 @@
-import { OmnikvError } from './errors.js';
-import { nearest } from './text.js';
+import { OmnikvError } from './errors.ts';
+import { nearest } from './text.ts';
 
 /** Throws OMNIKV_INVALID_CONFIG for a field that is not in `known`, because a typo would leave a guard off. */
 export function rejectUnknownOptions(

@@ -3,8 +3,8 @@
  * on it, so a wrong label can only make a wrong report.
  */
 
-import { MAX_ZONE_LENGTH } from './limits.js';
-import type { FlexibleQuorum } from './membership.js';
+import { MAX_ZONE_LENGTH } from './limits.ts';
+import type { FlexibleQuorum } from './membership.ts';
 
 export const ALLOWED_ZONE = `a name of at most ${MAX_ZONE_LENGTH} letters, digits, ".", "_" and "-" that starts with a letter or digit`;
 

@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 
-import type { ActionRecord } from '../state/scene.js';
-import { timeText } from './format.js';
-import { escapeInvisible, UserText } from './user-text.js';
+import type { ActionRecord } from '../state/scene.ts';
+import { timeText } from './format.ts';
+import { escapeInvisible, UserText } from './user-text.tsx';
 
 export interface ActionsCardProps {
   readonly actions: readonly ActionRecord[];

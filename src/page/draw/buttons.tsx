@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { Action } from '../state/commands.js';
+import type { Action } from '../state/commands.ts';
 
 export interface ActionsProps {
   readonly actions: readonly Action[];

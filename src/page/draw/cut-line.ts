@@ -3,7 +3,7 @@
  * crosses. Using geometry avoids invisible wide SVG shapes for catching the pointer.
  */
 
-import { distance, type Point } from './place-nodes.js';
+import { distance, type Point } from './place-nodes.ts';
 
 export interface PlacedLink {
   readonly a: number;

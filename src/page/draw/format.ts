@@ -1,6 +1,6 @@
 /** Formats numbers, times and sentences for the page. */
 
-export { formatBytes as bytesText } from '../../core/base/text.js';
+export { formatBytes as bytesText } from '../../core/base/text.ts';
 
 const COUNT = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 

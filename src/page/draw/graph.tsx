@@ -7,13 +7,13 @@
 
 import type { JSX } from 'preact';
 
-import type { Scene } from '../state/scene.js';
-import { isSame, type Selection } from '../state/selection.js';
-import { linksCrossed, type PlacedLink, type PlacedNode } from './cut-line.js';
-import { linkViews, type LinkView } from './link-view.js';
-import { Flow, Line, LinkDrawing } from './link.js';
-import { leaderShown, nodeViews, type NodeView } from './node-view.js';
-import { NodeDrawing, Sign } from './node.js';
+import type { Scene } from '../state/scene.ts';
+import { isSame, type Selection } from '../state/selection.ts';
+import { linksCrossed, type PlacedLink, type PlacedNode } from './cut-line.ts';
+import { linkViews, type LinkView } from './link-view.ts';
+import { Flow, Line, LinkDrawing } from './link.tsx';
+import { leaderShown, nodeViews, type NodeView } from './node-view.ts';
+import { NodeDrawing, Sign } from './node.tsx';
 import {
   distance,
   placeNodes,
@@ -21,7 +21,7 @@ import {
   type Field,
   type Places,
   type Point,
-} from './place-nodes.js';
+} from './place-nodes.ts';
 
 export interface GraphProps {
   readonly scene: Scene;

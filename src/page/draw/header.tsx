@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 
-import { asSentence } from './format.js';
-import type { PageHealth } from './health.js';
+import { asSentence } from './format.ts';
+import type { PageHealth } from './health.ts';
 
 export interface HeaderProps {
   readonly directory: string;

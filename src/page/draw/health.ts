@@ -1,6 +1,6 @@
 /** The state that the badge in the header shows. */
 
-import type { Scene } from '../state/scene.js';
+import type { Scene } from '../state/scene.ts';
 
 /**
  * `degraded` means that the cluster serves writes despite a finding above a note. `away` means that the dashboard

@@ -5,10 +5,10 @@
 
 import type { JSX } from 'preact';
 
-import type { ClusterOverview } from '../state/scene.js';
-import { isSame, nameOf, type Selection } from '../state/selection.js';
-import { describeLink, linkViews } from './link-view.js';
-import { describeNode, nodeViews } from './node-view.js';
+import type { ClusterOverview } from '../state/scene.ts';
+import { isSame, nameOf, type Selection } from '../state/selection.ts';
+import { describeLink, linkViews } from './link-view.ts';
+import { describeNode, nodeViews } from './node-view.ts';
 
 export interface ItemListProps {
   readonly overview: ClusterOverview;

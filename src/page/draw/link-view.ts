@@ -11,8 +11,8 @@
  * | off    | a dotted line: a node is down, or there is no connection |
  */
 
-import type { ClusterOverview, LinkOverview } from '../state/scene.js';
-import { countText } from './format.js';
+import type { ClusterOverview, LinkOverview } from '../state/scene.ts';
+import { countText } from './format.ts';
 
 export interface LinkView {
   /** The smaller of the two node ids. */

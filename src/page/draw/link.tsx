@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 
-import type { LinkView } from './link-view.js';
-import { towards, type Point } from './place-nodes.js';
-import { countText } from './format.js';
+import type { LinkView } from './link-view.ts';
+import { towards, type Point } from './place-nodes.ts';
+import { countText } from './format.ts';
 
 export interface LinkProps {
   readonly view: LinkView;

@@ -18,8 +18,8 @@ import type {
   NodeOverview,
   NodeSymptom,
   NonMemberOverview,
-} from '../state/scene.js';
-import { countdownText, entriesText } from './format.js';
+} from '../state/scene.ts';
+import { countdownText, entriesText } from './format.ts';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';
 

@@ -2,8 +2,8 @@
 
 import type { JSX } from 'preact';
 
-import type { NodeKind, NodeView } from './node-view.js';
-import type { Point } from './place-nodes.js';
+import type { NodeKind, NodeView } from './node-view.ts';
+import type { Point } from './place-nodes.ts';
 
 export interface NodeProps {
   readonly view: NodeView;

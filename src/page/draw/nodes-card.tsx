@@ -2,8 +2,8 @@
 
 import type { JSX } from 'preact';
 
-import type { ClusterOverview } from '../state/scene.js';
-import { asSentence, bytesText, countText } from './format.js';
+import type { ClusterOverview } from '../state/scene.ts';
+import { asSentence, bytesText, countText } from './format.ts';
 
 export function NodesCard({ overview }: { readonly overview: ClusterOverview }): JSX.Element {
   const { nodes, keyCount, zones } = overview;

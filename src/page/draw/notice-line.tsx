@@ -2,8 +2,8 @@
 
 import type { JSX } from 'preact';
 
-import type { ActionRecord } from '../state/scene.js';
-import { escapeInvisible, UserText } from './user-text.js';
+import type { ActionRecord } from '../state/scene.ts';
+import { escapeInvisible, UserText } from './user-text.tsx';
 
 export interface Notice {
   readonly state: ActionRecord['state'];

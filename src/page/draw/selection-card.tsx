@@ -2,18 +2,18 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 
-import { actionsOn } from '../state/commands.js';
+import { actionsOn } from '../state/commands.ts';
 import type {
   ClusterOverview,
   LinkOverview,
   NodeOverview,
   NonMemberOverview,
-} from '../state/scene.js';
-import type { Selection } from '../state/selection.js';
-import { ActionButtons, type ActionsProps } from './buttons.js';
-import { faultText } from './link-view.js';
-import { diskFaultText, nodeViews, symptomTexts } from './node-view.js';
-import { bytesText, countdownText, countText, entriesText } from './format.js';
+} from '../state/scene.ts';
+import type { Selection } from '../state/selection.ts';
+import { ActionButtons, type ActionsProps } from './buttons.tsx';
+import { faultText } from './link-view.ts';
+import { diskFaultText, nodeViews, symptomTexts } from './node-view.ts';
+import { bytesText, countdownText, countText, entriesText } from './format.ts';
 
 export interface SelectionCardProps extends Omit<ActionsProps, 'actions'> {
   readonly overview: ClusterOverview;

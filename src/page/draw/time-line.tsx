@@ -7,7 +7,7 @@
 
 import type { JSX } from 'preact';
 
-import type { Scene } from '../state/scene.js';
+import type { Scene } from '../state/scene.ts';
 import {
   curveOf,
   eventsOf,
@@ -15,8 +15,8 @@ import {
   leadershipPeriodsOf,
   spanOf,
   type LeadershipPeriod,
-} from './timeline-data.js';
-import { asSentence, countText, timeText } from './format.js';
+} from './timeline-data.ts';
+import { asSentence, countText, timeText } from './format.ts';
 
 export interface TimeLineProps {
   readonly scenes: readonly Scene[];

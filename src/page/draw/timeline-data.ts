@@ -3,7 +3,7 @@
  * is the cluster's state at one poll.
  */
 
-import type { Scene } from '../state/scene.js';
+import type { Scene } from '../state/scene.ts';
 
 export interface LeadershipPeriod {
   /** Undefined for a period without a leader. */

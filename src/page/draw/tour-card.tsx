@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 
-import { STEP_COUNT, type TourStep } from './tour.js';
+import { STEP_COUNT, type TourStep } from './tour.ts';
 
 export interface TourCardProps {
   readonly number: number;

@@ -5,8 +5,8 @@
  * terminal does not have to press the button too.
  */
 
-import { leaderShown } from './node-view.js';
-import type { ClusterOverview, Scene } from '../state/scene.js';
+import { leaderShown } from './node-view.ts';
+import type { ClusterOverview, Scene } from '../state/scene.ts';
 
 export interface TourStep {
   readonly title: string;

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-import type { Field } from './place-nodes.js';
+import type { Field } from './place-nodes.ts';
 
 /** Tracks the size in pixels of the element that gets `ref`. */
 export function useSize<Kind extends Element>() {

@@ -1,6 +1,6 @@
 /** The text in the filter is a prefix, unless it has one of the wildcards of a Redis pattern. */
 
-import type { KeyQuery } from '../../core/services/dashboard/key-listing.js';
+import type { KeyQuery } from '../../core/services/dashboard/key-listing.ts';
 
 const WILDCARD = /[*?[]/;
 

@@ -3,15 +3,15 @@
 import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 
-import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.js';
-import { linkTo } from '../state/address.js';
-import type { Server } from '../state/server.js';
-import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.js';
-import { queryOfFilter } from './filter.js';
-import { KeyPane } from './key-pane.js';
-import { KeyTable, LockTable, type TableProps } from './key-tables.js';
-import { Pager, Problem } from './parts.js';
-import { PrefixTree, type FilterProps } from './prefix-tree.js';
+import type { KeyListing, KeyQuery } from '../../core/services/dashboard/key-listing.ts';
+import { linkTo } from '../state/address.ts';
+import type { Server } from '../state/server.ts';
+import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.ts';
+import { queryOfFilter } from './filter.ts';
+import { KeyPane } from './key-pane.tsx';
+import { KeyTable, LockTable, type TableProps } from './key-tables.tsx';
+import { Pager, Problem } from './parts.tsx';
+import { PrefixTree, type FilterProps } from './prefix-tree.tsx';
 
 interface KeyBrowserProps extends FilterProps {
   readonly server: Server;

@@ -7,15 +7,15 @@ import type {
   KeyPage,
   KeyPageQuery,
   ValuePreview,
-} from '../../core/services/dashboard/key-listing.js';
-import { bytesText, countdownText, dateTimeText, timeText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
-import { linkTo, parseAddress } from '../state/address.js';
-import type { Server } from '../state/server.js';
-import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.js';
-import { jsonLines } from './json-lines.js';
-import { Pager, Problem } from './parts.js';
-import { lengthText, Preview } from './previews.js';
+} from '../../core/services/dashboard/key-listing.ts';
+import { bytesText, countdownText, dateTimeText, timeText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
+import { linkTo, parseAddress } from '../state/address.ts';
+import type { Server } from '../state/server.ts';
+import { useElapsedMs, usePolled, type Polled } from '../state/use-polled.ts';
+import { jsonLines } from './json-lines.ts';
+import { Pager, Problem } from './parts.tsx';
+import { lengthText, Preview } from './previews.tsx';
 
 interface KeyPaneProps {
   readonly server: Server;

@@ -8,11 +8,11 @@ import type {
   KeyQuery,
   LockRow,
   RedisRow,
-} from '../../core/services/dashboard/key-listing.js';
-import { countdownText, countText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
-import { bytesOf } from '../state/address.js';
-import { Elements, Preview } from './previews.js';
+} from '../../core/services/dashboard/key-listing.ts';
+import { countdownText, countText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
+import { bytesOf } from '../state/address.ts';
+import { Elements, Preview } from './previews.tsx';
 
 export interface TableProps {
   readonly listing: KeyListing;

@@ -2,11 +2,11 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 
-import type { SurveyState } from '../../core/services/dashboard/key-listing.js';
-import { asSentence, countText, timeText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
-import type { Reads } from '../state/server.js';
-import type { Polled } from '../state/use-polled.js';
+import type { SurveyState } from '../../core/services/dashboard/key-listing.ts';
+import { asSentence, countText, timeText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
+import type { Reads } from '../state/server.ts';
+import type { Polled } from '../state/use-polled.ts';
 
 export function Problem({ problem, last }: Polled<keyof Reads>): JSX.Element | null {
   if (problem === undefined) return null;

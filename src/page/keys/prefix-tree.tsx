@@ -3,13 +3,13 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import { bytesText, countText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
-import type { Address, Go } from '../state/address.js';
-import type { Server } from '../state/server.js';
-import { usePolled } from '../state/use-polled.js';
-import { filterOfPrefix } from './filter.js';
-import { Problem, SurveyNote } from './parts.js';
+import { bytesText, countText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
+import type { Address, Go } from '../state/address.ts';
+import type { Server } from '../state/server.ts';
+import { usePolled } from '../state/use-polled.ts';
+import { filterOfPrefix } from './filter.ts';
+import { Problem, SurveyNote } from './parts.tsx';
 
 export interface FilterProps {
   readonly address: Address;

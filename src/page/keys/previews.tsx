@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 
-import type { RedisRow, ValuePreview } from '../../core/services/dashboard/key-listing.js';
-import { bytesText, countText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
+import type { RedisRow, ValuePreview } from '../../core/services/dashboard/key-listing.ts';
+import { bytesText, countText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
 
 interface PreviewProps {
   readonly value: ValuePreview;

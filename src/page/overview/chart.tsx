@@ -4,9 +4,9 @@ import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import Plot from 'uplot';
 
-import type { Point } from '../../core/services/dashboard/key-listing.js';
-import { timeText } from '../draw/format.js';
-import { useSize } from '../draw/use-size.js';
+import type { Point } from '../../core/services/dashboard/key-listing.ts';
+import { timeText } from '../draw/format.ts';
+import { useSize } from '../draw/use-size.ts';
 
 export interface ChartProps {
   readonly points: readonly Point[];

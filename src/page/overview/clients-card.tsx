@@ -2,10 +2,10 @@
 
 import type { JSX } from 'preact';
 
-import { formatByteRate, formatConnection } from '../../core/base/text.js';
-import { countText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
-import type { Scene } from '../state/scene.js';
+import { formatByteRate, formatConnection } from '../../core/base/text.ts';
+import { countText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
+import type { Scene } from '../state/scene.ts';
 
 export function ClientsCard({ picture: { busyClients = [] } }: Scene): JSX.Element {
   return (

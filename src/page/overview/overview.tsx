@@ -2,17 +2,17 @@
 
 import type { JSX } from 'preact';
 
-import type { Point } from '../../core/services/dashboard/key-listing.js';
-import { bytesText, millisecondsText, numberText } from '../draw/format.js';
-import { Problem } from '../keys/parts.js';
-import type { Scene } from '../state/scene.js';
-import type { Server } from '../state/server.js';
-import { usePolled } from '../state/use-polled.js';
-import { Chart, type ChartProps } from './chart.js';
-import { ClientsCard } from './clients-card.js';
-import { QueuesCard } from './queues-card.js';
-import { SlowLogCard } from './slow-log-card.js';
-import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.js';
+import type { Point } from '../../core/services/dashboard/key-listing.ts';
+import { bytesText, millisecondsText, numberText } from '../draw/format.ts';
+import { Problem } from '../keys/parts.tsx';
+import type { Scene } from '../state/scene.ts';
+import type { Server } from '../state/server.ts';
+import { usePolled } from '../state/use-polled.ts';
+import { Chart, type ChartProps } from './chart.tsx';
+import { ClientsCard } from './clients-card.tsx';
+import { QueuesCard } from './queues-card.tsx';
+import { SlowLogCard } from './slow-log-card.tsx';
+import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.tsx';
 
 interface OverviewProps {
   readonly server: Server;

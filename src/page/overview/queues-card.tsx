@@ -2,18 +2,18 @@
 
 import type { JSX } from 'preact';
 
-import { printableLine } from '../../core/base/text.js';
+import { printableLine } from '../../core/base/text.ts';
 import type {
   Change,
   OverviewFigures,
   QueueListing,
   QueueRow,
-} from '../../core/services/dashboard/key-listing.js';
-import { countdownText, countText } from '../draw/format.js';
-import { filterOfPrefix } from '../keys/filter.js';
-import { Preview } from '../keys/previews.js';
-import { linkTo } from '../state/address.js';
-import { Chart } from './chart.js';
+} from '../../core/services/dashboard/key-listing.ts';
+import { countdownText, countText } from '../draw/format.ts';
+import { filterOfPrefix } from '../keys/filter.ts';
+import { Preview } from '../keys/previews.tsx';
+import { linkTo } from '../state/address.ts';
+import { Chart } from './chart.tsx';
 
 /** A healthy queue changes by this much whenever a job passes through it. */
 const PASSING_JOBS = 1;

@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 
-import type { SlowEntry, ValuePreview } from '../../core/services/dashboard/key-listing.js';
-import { millisecondsText, timeText } from '../draw/format.js';
-import { Preview } from '../keys/previews.js';
+import type { SlowEntry, ValuePreview } from '../../core/services/dashboard/key-listing.ts';
+import { millisecondsText, timeText } from '../draw/format.ts';
+import { Preview } from '../keys/previews.tsx';
 
 export function SlowLogCard({
   entries,

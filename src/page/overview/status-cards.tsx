@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 
-import { asSentence, countdownText, countText, timeText } from '../draw/format.js';
-import { UserText } from '../draw/user-text.js';
-import type { Scene } from '../state/scene.js';
+import { asSentence, countdownText, countText, timeText } from '../draw/format.ts';
+import { UserText } from '../draw/user-text.tsx';
+import type { Scene } from '../state/scene.ts';
 
 export function GatewaysCard({ picture: { gateways = [] } }: Scene): JSX.Element {
   return (

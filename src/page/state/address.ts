@@ -3,7 +3,7 @@
  * fragment, so the names of keys never reach a server's log, and it never contains the token.
  */
 
-import type { KeyPageQuery } from '../../core/services/dashboard/key-listing.js';
+import type { KeyPageQuery } from '../../core/services/dashboard/key-listing.ts';
 
 export const VIEWS = ['Overview', 'Keys', 'Cluster'] as const;
 export type View = (typeof VIEWS)[number];

@@ -6,8 +6,8 @@
  * do not move under the pointer.
  */
 
-import type { ClusterOverview, LinkOverview, NodeOverview } from './scene.js';
-import type { Selection } from './selection.js';
+import type { ClusterOverview, LinkOverview, NodeOverview } from './scene.ts';
+import type { Selection } from './selection.ts';
 
 export interface Action {
   /** The keyboard shortcut. */

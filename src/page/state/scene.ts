@@ -1,6 +1,6 @@
 /** The types of the server's responses. The page imports no code from the server. */
 
-import type { Scene } from '../../core/services/dashboard/scene.js';
+import type { Scene } from '../../core/services/dashboard/scene.ts';
 
 export type {
   ActionRecord,
@@ -10,7 +10,7 @@ export type {
   ScenesAnswer,
   WriterOutcome,
   WriterStatus,
-} from '../../core/services/dashboard/scene.js';
+} from '../../core/services/dashboard/scene.ts';
 
 export type ClusterOverview = Scene['picture'];
 export type NodeOverview = ClusterOverview['nodes'][number];

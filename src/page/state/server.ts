@@ -7,7 +7,7 @@ import type {
   KeyQuery,
   OverviewFigures,
   PrefixTree,
-} from '../../core/services/dashboard/key-listing.js';
+} from '../../core/services/dashboard/key-listing.ts';
 import type {
   ActionRecord,
   ActionRequest,
@@ -15,7 +15,7 @@ import type {
   RunResponse,
   ScenesAnswer,
   WritersRequest,
-} from '../../core/services/dashboard/scene.js';
+} from '../../core/services/dashboard/scene.ts';
 
 /**
  * A link has no token, and a new tab has no session storage. The tabs therefore share the key that is

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from 'preact/hooks';
 
-import { ResponseError, type Reads, type Server } from './server.js';
+import { ResponseError, type Reads, type Server } from './server.ts';
 
 export interface Polled<Route extends keyof Reads> {
   /** The last successful response, with its Unix time. It stays while the query changes or later polls fail. */

@@ -1,7 +1,7 @@
 /** A run as the fragment of a URL: `#election/12/put:2:key:5/3` has 12 steps, a put and 3 steps. */
 
-import { demand, MAX_STEPS, MoveError, STEP, type Action, type Move } from './moves.js';
-import { SCENES, type Scene } from './scenes.js';
+import { demand, MAX_STEPS, MoveError, STEP, type Action, type Move } from './moves.ts';
+import { SCENES, type Scene } from './scenes.ts';
 
 /** This is above the length of every run that the page can record. */
 const MAX_ADDRESS_LENGTH = 100_000;

@@ -1,5 +1,5 @@
-import { countDisksWith, missingFrom, type Entry, type ServerState } from './state.js';
-import { entriesText } from './wording.js';
+import { countDisksWith, missingFrom, type Entry, type ServerState } from './state.ts';
+import { entriesText } from './wording.ts';
 
 /** Checks the servers against every decision so far, even one that a crash has since erased. */
 export class Agreement {

@@ -6,7 +6,7 @@
  * interrupts an exchange unless the user holds a message or stalls a disk.
  */
 
-import { Agreement } from './agreement.js';
+import { Agreement } from './agreement.ts';
 import {
   changesOf,
   inactionOf,
@@ -16,12 +16,12 @@ import {
   sentenceOf,
   unsyncedText,
   type Input,
-} from './explain.js';
-import { demand, MAX_PUTS, MAX_TEXT_LENGTH } from './moves.js';
-import type { Action, LinkAction, PacketAction, ServerAction } from './moves.js';
-import { Server } from './server.js';
-import { isHeartbeat, linkBetween, type Packet, type State } from './state.js';
-import { entriesText, kindText, named } from './wording.js';
+} from './explain.ts';
+import { demand, MAX_PUTS, MAX_TEXT_LENGTH } from './moves.ts';
+import type { Action, LinkAction, PacketAction, ServerAction } from './moves.ts';
+import { Server } from './server.ts';
+import { isHeartbeat, linkBetween, type Packet, type State } from './state.ts';
+import { entriesText, kindText, named } from './wording.ts';
 
 interface Report {
   readonly sentence: string;

@@ -4,9 +4,9 @@
  * leader from it.
  */
 
-import { compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
-import { hasOwnBallot, type Reply, type ServerState, type State } from './state.js';
-import { ballotText, named } from './wording.js';
+import { compareBallots } from '../../core/logic/omnipaxos/model/ballot.ts';
+import { hasOwnBallot, type Reply, type ServerState, type State } from './state.ts';
+import { ballotText, named } from './wording.ts';
 
 export const ELECTION_CONDITIONS = 3;
 

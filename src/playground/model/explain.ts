@@ -4,10 +4,10 @@
  * each clause against the protocol, and needs a row for a new one.
  */
 
-import { ballotsEqual, compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
-import { candidacyReason, knowsHigherBallot, leaderLossOf } from './election.js';
-import { hasOwnBallot, missingFrom, type Packet, type ServerState } from './state.js';
-import { ballotText, entriesText, kindText, listText, named } from './wording.js';
+import { ballotsEqual, compareBallots } from '../../core/logic/omnipaxos/model/ballot.ts';
+import { candidacyReason, knowsHigherBallot, leaderLossOf } from './election.ts';
+import { hasOwnBallot, missingFrom, type Packet, type ServerState } from './state.ts';
+import { ballotText, entriesText, kindText, listText, named } from './wording.ts';
 
 /** A part of a sentence whose subject is the server, or false if it does not apply. */
 type Clause = string | false;

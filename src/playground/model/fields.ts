@@ -1,10 +1,10 @@
 /** The fields of a message and the state of a server, each with its value and its meaning. */
 
-import type { Ballot } from '../../core/logic/omnipaxos/model/ballot.js';
-import { ELECTION_CONDITIONS, nearnessOf } from './election.js';
-import { unsyncedText } from './explain.js';
-import { storeOf, type Entry, type Packet, type ServerState, type State } from './state.js';
-import { ballotText } from './wording.js';
+import type { Ballot } from '../../core/logic/omnipaxos/model/ballot.ts';
+import { ELECTION_CONDITIONS, nearnessOf } from './election.ts';
+import { unsyncedText } from './explain.ts';
+import { storeOf, type Entry, type Packet, type ServerState, type State } from './state.ts';
+import { ballotText } from './wording.ts';
 
 export type Field = readonly [name: string, value: string, meaning: string];
 

@@ -3,10 +3,10 @@
  * run that repeats the earlier moves.
  */
 
-import { Cluster } from './cluster.js';
-import { demand, MAX_STEPS, STEP, type Move } from './moves.js';
-import type { Scene } from './scenes.js';
-import type { State } from './state.js';
+import { Cluster } from './cluster.ts';
+import { demand, MAX_STEPS, STEP, type Move } from './moves.ts';
+import type { Scene } from './scenes.ts';
+import type { State } from './state.ts';
 
 export interface Frame extends State {
   /** A number is the index of a chapter. The part is `free` once the user has taken over. */

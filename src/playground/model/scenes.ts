@@ -3,8 +3,8 @@
  * test/playground/scenes.txt has each text next to the steps that it describes.
  */
 
-import type { Action, PacketAction } from './moves.js';
-import { isHeartbeat, type Packet, type ServerState, type State } from './state.js';
+import type { Action, PacketAction } from './moves.ts';
+import { isHeartbeat, type Packet, type ServerState, type State } from './state.ts';
 
 type Condition = (state: State) => boolean;
 

@@ -1,11 +1,11 @@
 /** One real `OmniPaxos` instance, on a disk that syncs only when it is told to. */
 
-import { MemoryStorage } from '../../core/io/storage/memory-storage.js';
-import { ballotsEqual, compareBallots } from '../../core/logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../core/logic/omnipaxos/model/messages.js';
-import type { Storage, StorageBatch } from '../../core/logic/omnipaxos/model/storage-port.js';
-import { OmniPaxos, type OmniPaxosStatus } from '../../core/logic/omnipaxos/omnipaxos.js';
-import type { Entry, Reply, ServerState, Stored } from './state.js';
+import { MemoryStorage } from '../../core/io/storage/memory-storage.ts';
+import { ballotsEqual, compareBallots } from '../../core/logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../core/logic/omnipaxos/model/messages.ts';
+import type { Storage, StorageBatch } from '../../core/logic/omnipaxos/model/storage-port.ts';
+import { OmniPaxos, type OmniPaxosStatus } from '../../core/logic/omnipaxos/omnipaxos.ts';
+import type { Entry, Reply, ServerState, Stored } from './state.ts';
 
 const ELECTION_TICKS = 5;
 /** Resends are rare, so that they do not crowd out the steps of an election. */

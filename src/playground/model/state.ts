@@ -1,8 +1,8 @@
 /** An immutable record of the cluster after one step, which is all that the page draws. */
 
-import type { Ballot } from '../../core/logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../core/logic/omnipaxos/model/messages.js';
-import type { ElectionStatus } from '../../core/logic/omnipaxos/roles/participant-status.js';
+import type { Ballot } from '../../core/logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../core/logic/omnipaxos/model/messages.ts';
+import type { ElectionStatus } from '../../core/logic/omnipaxos/roles/participant-status.ts';
 
 export interface Entry {
   /** Tells two puts of the same key and value apart. */

@@ -1,8 +1,8 @@
 /** How the page names ballots, entries and messages. */
 
-import { compareBallots, type Ballot } from '../../core/logic/omnipaxos/model/ballot.js';
-import { describeMessage } from '../../core/tools/simulator/base/describe-message.js';
-import type { Entry, Packet, ServerState, State } from './state.js';
+import { compareBallots, type Ballot } from '../../core/logic/omnipaxos/model/ballot.ts';
+import { describeMessage } from '../../core/tools/simulator/base/describe-message.ts';
+import type { Entry, Packet, ServerState, State } from './state.ts';
 
 const LIST = new Intl.ListFormat('en-GB');
 const MAX_NAMED_ENTRIES = 3;

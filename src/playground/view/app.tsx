@@ -1,18 +1,18 @@
 import type { JSX } from 'preact';
 
-import { UserText } from '../../page/draw/user-text.js';
-import { SCENES } from '../model/scenes.js';
-import { countText } from '../model/wording.js';
-import { Details } from './details.js';
-import { Glossary } from './glossary.js';
-import { Guide } from './guide.js';
-import { Messages } from './messages.js';
-import { Network } from './network.js';
-import { Player } from './player.js';
-import { PutForm } from './put-form.js';
-import { Logs, Servers } from './servers.js';
-import { ignoreSecondClick, useKeptFocus } from './steady-controls.js';
-import { useRun } from './use-run.js';
+import { UserText } from '../../page/draw/user-text.tsx';
+import { SCENES } from '../model/scenes.ts';
+import { countText } from '../model/wording.ts';
+import { Details } from './details.tsx';
+import { Glossary } from './glossary.tsx';
+import { Guide } from './guide.tsx';
+import { Messages } from './messages.tsx';
+import { Network } from './network.tsx';
+import { Player } from './player.tsx';
+import { PutForm } from './put-form.tsx';
+import { Logs, Servers } from './servers.tsx';
+import { ignoreSecondClick, useKeptFocus } from './steady-controls.ts';
+import { useRun } from './use-run.ts';
 
 export function App(): JSX.Element {
   const props = useRun();

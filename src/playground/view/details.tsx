@@ -3,12 +3,12 @@
 import type { JSX, Ref } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
-import { UserText } from '../../page/draw/user-text.js';
-import { fieldsOfPacket, fieldsOfServer, type Field } from '../model/fields.js';
-import { kindText, meaningText, roleText } from '../model/wording.js';
-import { PacketButtons } from './messages.js';
-import { ServerButtons } from './servers.js';
-import type { RunProps } from './use-run.js';
+import { UserText } from '../../page/draw/user-text.tsx';
+import { fieldsOfPacket, fieldsOfServer, type Field } from '../model/fields.ts';
+import { kindText, meaningText, roleText } from '../model/wording.ts';
+import { PacketButtons } from './messages.tsx';
+import { ServerButtons } from './servers.tsx';
+import type { RunProps } from './use-run.ts';
 
 interface Content {
   readonly title: string;

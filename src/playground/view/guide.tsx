@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 
-import type { Frame } from '../model/run.js';
-import { FREE_PLAY, SCENES, type Scene } from '../model/scenes.js';
-import type { RunProps } from './use-run.js';
+import type { Frame } from '../model/run.ts';
+import { FREE_PLAY, SCENES, type Scene } from '../model/scenes.ts';
+import type { RunProps } from './use-run.ts';
 
 const TUTORIAL = 'docs/start/tutorial.md';
 

@@ -7,9 +7,9 @@ import {
   type Field,
   type Places,
   type Point,
-} from '../../page/draw/place-nodes.js';
-import type { Packet } from '../model/state.js';
-import { kindText } from '../model/wording.js';
+} from '../../page/draw/place-nodes.ts';
+import type { Packet } from '../model/state.ts';
+import { kindText } from '../model/wording.ts';
 
 export const LABEL_HEIGHT = 24;
 /** How far along its link a message is drawn, if that place is free. */

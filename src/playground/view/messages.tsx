@@ -2,10 +2,10 @@
 
 import type { JSX } from 'preact';
 
-import { UserText } from '../../page/draw/user-text.js';
-import type { Packet } from '../model/state.js';
-import { fieldsText, kindText, meaningText } from '../model/wording.js';
-import type { RunProps } from './use-run.js';
+import { UserText } from '../../page/draw/user-text.tsx';
+import type { Packet } from '../model/state.ts';
+import { fieldsText, kindText, meaningText } from '../model/wording.ts';
+import type { RunProps } from './use-run.ts';
 
 export function Messages(props: RunProps): JSX.Element {
   const { frame, play, select } = props;

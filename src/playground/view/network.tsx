@@ -2,16 +2,16 @@
 
 import type { JSX } from 'preact';
 
-import { Line, LinkDrawing } from '../../page/draw/link.js';
-import type { NodeView } from '../../page/draw/node-view.js';
-import { NodeDrawing, Sign } from '../../page/draw/node.js';
-import { distance, towards, type Places, type Point } from '../../page/draw/place-nodes.js';
-import { useSize } from '../../page/draw/use-size.js';
-import { ELECTION_CONDITIONS, nearnessOf } from '../model/election.js';
-import { linkBetween, type ServerState, type State } from '../model/state.js';
-import { kindText, roleText } from '../model/wording.js';
-import { LABEL_HEIGHT, placeLabels, placeServers, type Label } from './layout.js';
-import type { RunProps } from './use-run.js';
+import { Line, LinkDrawing } from '../../page/draw/link.tsx';
+import type { NodeView } from '../../page/draw/node-view.ts';
+import { NodeDrawing, Sign } from '../../page/draw/node.tsx';
+import { distance, towards, type Places, type Point } from '../../page/draw/place-nodes.ts';
+import { useSize } from '../../page/draw/use-size.ts';
+import { ELECTION_CONDITIONS, nearnessOf } from '../model/election.ts';
+import { linkBetween, type ServerState, type State } from '../model/state.ts';
+import { kindText, roleText } from '../model/wording.ts';
+import { LABEL_HEIGHT, placeLabels, placeServers, type Label } from './layout.ts';
+import type { RunProps } from './use-run.ts';
 
 /** The distance in pixels between a server's outline and its links. */
 const GAP = 9;

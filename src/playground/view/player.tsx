@@ -3,10 +3,10 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-import { shortcutOf } from '../../page/draw/shortcut.js';
-import { UserText } from '../../page/draw/user-text.js';
-import { STEP } from '../model/moves.js';
-import type { RunProps } from './use-run.js';
+import { shortcutOf } from '../../page/draw/shortcut.ts';
+import { UserText } from '../../page/draw/user-text.tsx';
+import { STEP } from '../model/moves.ts';
+import type { RunProps } from './use-run.ts';
 
 const SPEEDS = [0.5, 1, 2, 4, 8];
 const STEP_MS = 2_000;

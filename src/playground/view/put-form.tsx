@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import { MAX_TEXT_LENGTH } from '../model/moves.js';
-import type { RunProps } from './use-run.js';
+import { MAX_TEXT_LENGTH } from '../model/moves.ts';
+import type { RunProps } from './use-run.ts';
 
 export function PutForm({ frame, play }: RunProps): JSX.Element {
   const [entry, setEntry] = useState({ key: 'x', value: '1' });

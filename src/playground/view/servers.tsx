@@ -2,11 +2,11 @@
 
 import type { JSX } from 'preact';
 
-import { ballotsEqual } from '../../core/logic/omnipaxos/model/ballot.js';
-import { UserText } from '../../page/draw/user-text.js';
-import { missingFrom, storeOf, type ServerState } from '../model/state.js';
-import { ballotText, roleText } from '../model/wording.js';
-import type { RunProps } from './use-run.js';
+import { ballotsEqual } from '../../core/logic/omnipaxos/model/ballot.ts';
+import { UserText } from '../../page/draw/user-text.tsx';
+import { missingFrom, storeOf, type ServerState } from '../model/state.ts';
+import { ballotText, roleText } from '../model/wording.ts';
+import type { RunProps } from './use-run.ts';
 
 export function Servers(props: RunProps): JSX.Element {
   return (

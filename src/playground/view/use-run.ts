@@ -2,9 +2,9 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-import { formatAddress, parseAddress } from '../model/address.js';
-import { MoveError, type Move } from '../model/moves.js';
-import { Run, type Frame } from '../model/run.js';
+import { formatAddress, parseAddress } from '../model/address.ts';
+import { MoveError, type Move } from '../model/moves.ts';
+import { Run, type Frame } from '../model/run.ts';
 
 /** Safari throws if a page replaces its address more than 100 times in 30 seconds. */
 const ADDRESS_DELAY_MS = 350;

@@ -1,7 +1,7 @@
 /** Mutants of how a gateway puts back what it has popped for a client that has left (G102). */
 
-import type * as Scenarios from '../../services/redis-gateway/abandoned-pop-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../services/redis-gateway/abandoned-pop-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const PIPELINE = 'src/core/services/redis-gateway/pipeline';
 const takenFrom = 'rule G102';

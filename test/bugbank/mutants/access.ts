@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as AccessStateModule from '../../support/access-state.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as AccessStateModule from '../../support/access-state.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const EXECUTE = 'src/core/logic/kv/execute/execute-access.ts';
 

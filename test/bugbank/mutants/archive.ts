@@ -1,7 +1,7 @@
 /** Mutants of the archive's writer and reader. */
 
-import type * as Scenarios from '../../tools/archive/scenarios.js';
-import type { Mutant } from '../mutant.js';
+import type * as Scenarios from '../../tools/archive/scenarios.ts';
+import type { Mutant } from '../mutant.ts';
 
 const HEALED =
   'the simulator excuses a loss after damage to the store, which the archiver then heals';

@@ -1,7 +1,7 @@
 /** Mutants of the order between the connections of a gateway (G66 to G68). */
 
-import type * as Scenarios from '../../services/redis-gateway/arrival-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../services/redis-gateway/arrival-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SHOWN = 'no seed with gateways has shown it';
 

@@ -1,9 +1,9 @@
 /** Mutants of what a failed assertion stops. */
 
-import type * as Replica from '../../runtime/replica/assertion-scenarios.js';
-import type * as Gateway from '../../services/redis-gateway/assertion-scenarios.js';
-import type * as Archive from '../../tools/archive/assertion-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Replica from '../../runtime/replica/assertion-scenarios.ts';
+import type * as Gateway from '../../services/redis-gateway/assertion-scenarios.ts';
+import type * as Archive from '../../tools/archive/assertion-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const NONE_FAILS = 'no assertion fails in a run without a second bug';
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as AuditLinesModule from '../../support/audit-lines.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as AuditLinesModule from '../../support/audit-lines.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const NO_AUDIT = 'the simulator does not read the logs';
 const ALICE = { role: 'admin', name: 'alice' } as const;

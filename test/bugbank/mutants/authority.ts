@@ -1,7 +1,7 @@
 /** Incidents in a rotation of the certificate authority. The seeded model catches each of them. */
 
-import type * as World from '../../runtime/server/authority/model-world.js';
-import type { Edit, Mutant } from '../mutant.js';
+import type * as World from '../../runtime/server/authority/model-world.ts';
+import type { Edit, Mutant } from '../mutant.ts';
 
 const STEPS = 'src/core/logic/kv/execute/execute-authority.ts';
 const DIRECTORY = 'src/core/io/certificates/authority-directory.ts';

@@ -1,9 +1,9 @@
 /** Mutants of `appendNotify` (Z25). They are also the controls of the library's random runs. */
 
-import type * as Runs from '../../entry-points/library/fault-run.js';
-import type * as Stories from '../../entry-points/library/returning-leader.js';
-import type { Edit, Load, Mutant } from '../mutant.js';
-import { loaderOf } from '../loader.js';
+import type * as Runs from '../../entry-points/library/fault-run.ts';
+import type * as Stories from '../../entry-points/library/returning-leader.ts';
+import type { Edit, Load, Mutant } from '../mutant.ts';
+import { loaderOf } from '../loader.ts';
 
 const LIBRARY = 'src/core/entry-points/library';
 const CALLS = `${LIBRARY}/awaited-appends.ts`;

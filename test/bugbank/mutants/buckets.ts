@@ -1,8 +1,8 @@
 /** Mutants of the archiver in a bucket whose owner deletes objects, or moves them to cold storage. */
 
-import type * as Stories from '../../tools/archive/bucket-stories.js';
-import type * as Scenarios from '../../tools/archive/scenarios.js';
-import type { Mutant } from '../mutant.js';
+import type * as Stories from '../../tools/archive/bucket-stories.ts';
+import type * as Scenarios from '../../tools/archive/scenarios.ts';
+import type { Mutant } from '../mutant.ts';
 
 const ARCHIVE = 'src/core/tools/archive';
 const NO_RULES = 'its random runs have no lifecycle rule and no cold storage';

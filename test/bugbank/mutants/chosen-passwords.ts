@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 
-import type * as Passwords from '../../../src/core/runtime/replica/redis/chosen-passwords.js';
-import type { Mutant } from '../mutant.js';
+import type * as Passwords from '../../../src/core/runtime/replica/redis/chosen-passwords.ts';
+import type { Mutant } from '../mutant.ts';
 
 const FILE = 'src/core/runtime/replica/redis/chosen-passwords.ts';
 

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type * as OneShotModule from '../../../src/core/runtime/client/exchanges/one-shot-exchange.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type * as FakeClusterModule from '../../runtime/client/fake-cluster.js';
-import type { FakeCluster, FakeNode } from '../../runtime/client/fake-cluster.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as OneShotModule from '../../../src/core/runtime/client/exchanges/one-shot-exchange.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type * as FakeClusterModule from '../../runtime/client/fake-cluster.ts';
+import type { FakeCluster, FakeNode } from '../../runtime/client/fake-cluster.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const DISPATCHER = 'src/core/runtime/client/dispatch/dispatcher.ts';
 const ONE_SHOT = 'src/core/runtime/client/exchanges/one-shot-exchange.ts';

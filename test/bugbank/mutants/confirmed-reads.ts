@@ -1,7 +1,7 @@
 /** Mutants of the reads that a client confirms itself. */
 
-import type * as Scenarios from '../../services/redis-gateway/read-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../services/redis-gateway/read-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const READS = 'src/core/runtime/client/reads/confirmed-reads.ts';
 

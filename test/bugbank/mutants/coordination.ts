@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/logic/kv/index.js';
-import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
-import type { Operation, Statement } from '../../../src/core/logic/kv/operations/index.js';
-import type * as NativePollsModule from '../../../src/core/runtime/replica/watch/native-polls.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import type * as OldLog from '../../runtime/replica/old-log.js';
-import type * as ReplicaWorldModule from '../../support/replica-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Kv from '../../../src/core/logic/kv/index.ts';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.ts';
+import type { Operation, Statement } from '../../../src/core/logic/kv/operations/index.ts';
+import type * as NativePollsModule from '../../../src/core/runtime/replica/watch/native-polls.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import type * as OldLog from '../../runtime/replica/old-log.ts';
+import type * as ReplicaWorldModule from '../../support/replica-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
 const LOCKS = 'src/core/logic/kv/locks.ts';

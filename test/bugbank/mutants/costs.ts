@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { RECOVERY_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import type * as RedisStateModule from '../../logic/kv/redis/redis-state.js';
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
-import type { Mutant } from '../mutant.js';
+import { RECOVERY_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import type * as RedisStateModule from '../../logic/kv/redis/redis-state.ts';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
+import type { Mutant } from '../mutant.ts';
 
 const LOCAL_REDIS = 'test/logic/redis-commands/local-redis.ts';
 const NO_LONG_STRINGS = 'no simulated client patches a long string';

@@ -1,7 +1,7 @@
 /** Mutants of the decisions by which a damaged node replaces itself. */
 
-import type * as ModelModule from '../../support/damage-model.js';
-import type { Edit, Mutant } from '../mutant.js';
+import type * as ModelModule from '../../support/damage-model.ts';
+import type { Edit, Mutant } from '../mutant.ts';
 
 const DAMAGE = 'src/core/io/founding/damage.ts';
 const FOUNDING = 'src/core/io/founding/decisions.ts';

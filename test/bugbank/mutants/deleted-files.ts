@@ -1,9 +1,9 @@
 /** Mistakes in the repair of files that were deleted or changed under a running node (D50). */
 
-import type * as Changed from '../../io/storage/changed-files.js';
-import type * as Files from '../../io/storage/deleted-files.js';
-import type * as Simulated from '../../tools/simulator/deleted-files.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Changed from '../../io/storage/changed-files.ts';
+import type * as Files from '../../io/storage/deleted-files.ts';
+import type * as Simulated from '../../tools/simulator/deleted-files.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const REPAIR = 'src/core/io/storage/repair/file-repair.ts';
 const RESTORER = 'src/core/io/storage/repair/file-restorer.ts';

@@ -4,11 +4,11 @@
 
 import assert from 'node:assert/strict';
 
-import type * as CrashStates from '../../support/crash-states.js';
-import type * as Storage from '../../../src/core/io/storage/index.js';
-import type * as Bench from '../../support/storage-bench.js';
-import type * as WriteFully from '../../../src/core/io/platform/node/write-fully.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as CrashStates from '../../support/crash-states.ts';
+import type * as Storage from '../../../src/core/io/storage/index.ts';
+import type * as Bench from '../../support/storage-bench.ts';
+import type * as WriteFully from '../../../src/core/io/platform/node/write-fully.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const DATA_DIRECTORY = 'src/core/io/storage/directory/data-directory.ts';
 const RECOVERY = 'src/core/io/storage/recovery/recovery.ts';

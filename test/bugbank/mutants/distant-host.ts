@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Simulator from '../../../src/core/services/gateway-simulator/index.js';
-import type { Mutant } from '../mutant.js';
+import type * as Simulator from '../../../src/core/services/gateway-simulator/index.ts';
+import type { Mutant } from '../mutant.ts';
 
 const LEARNER = 'src/core/logic/omnipaxos/roles/learner.ts';
 const FETCHER = 'src/core/runtime/replica/snapshot/snapshot-fetcher.ts';

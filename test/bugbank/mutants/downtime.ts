@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import type * as WorldModule from '../../runtime/replica/downtime-world.js';
-import { batchOf } from '../../runtime/replica/redis-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import type * as WorldModule from '../../runtime/replica/downtime-world.ts';
+import { batchOf } from '../../runtime/replica/redis-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
 const LAST_READING = 'src/core/runtime/replica/time/last-reading.ts';

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type * as MembershipModule from '../../../src/core/base/membership.js';
-import type { PromiseMessage } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import type { Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as MembershipModule from '../../../src/core/base/membership.ts';
+import type { PromiseMessage } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const WAITS_FOR = 'src/core/logic/omnipaxos/model/waits-for.ts';
 

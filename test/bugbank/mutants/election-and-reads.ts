@@ -4,9 +4,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as ClusterModule from '../../support/cluster.js';
-import type { Load, Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as ClusterModule from '../../support/cluster.ts';
+import type { Load, Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
 const READS = 'src/core/logic/omnipaxos/roles/reads.ts';

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as SnapshotsModule from '../../../src/core/runtime/replica/snapshot/snapshots.js';
-import type * as CacheWorldModule from '../../runtime/replica/cache-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as SnapshotsModule from '../../../src/core/runtime/replica/snapshot/snapshots.ts';
+import type * as CacheWorldModule from '../../runtime/replica/cache-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const PAGE = 'x'.repeat(900);
 

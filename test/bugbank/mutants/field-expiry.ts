@@ -1,7 +1,7 @@
 /** Mutants of the expiry of hash fields. */
 
-import type * as Scenarios from '../../runtime/replica/field-expiry-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../runtime/replica/field-expiry-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const features = ['redis'] as const;
 

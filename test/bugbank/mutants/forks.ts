@@ -1,7 +1,7 @@
 /** Mutants of the comparison of logs, which keeps servers apart after a restore from copies (P14). */
 
-import type * as Forks from '../../logic/omnipaxos/forks.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Forks from '../../logic/omnipaxos/forks.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const GUARD = 'src/core/logic/omnipaxos/roles/fork-guard.ts';
 const COMMON = { takenFrom: 'rule P14', features: ['restored-copies'] } as const;

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const RESERVE = 'src/core/logic/redis-commands/space/reserve.ts';
 const NO_WORKERS = 'no simulated client records the elements that it pops';

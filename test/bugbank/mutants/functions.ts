@@ -1,8 +1,8 @@
 /** Mutants of Redis functions. */
 
-import type * as Scenarios from '../../logic/redis-commands/function-scenarios.js';
-import type * as Variables from '../../runtime/replica/variable-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../logic/redis-commands/function-scenarios.ts';
+import type * as Variables from '../../runtime/replica/variable-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const scenario =
   (name: 'runsPrivateCodeOnlyForItsOwner' | 'keepsNothingOfADiscardedCall') => async (load: Load) =>

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import type * as Errors from '../../../src/core/base/errors.js';
-import type * as EmptyPops from '../../services/redis-gateway/empty-pop-scenarios.js';
-import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
-import type { Load, Mutant } from '../mutant.js';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import type * as Errors from '../../../src/core/base/errors.ts';
+import type * as EmptyPops from '../../services/redis-gateway/empty-pop-scenarios.ts';
+import type * as Simulated from '../../services/redis-gateway/simulated-gateway.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SHOWN = 'no seed with gateways has shown it';
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as ImportModule from '../../tools/import/local-import.js';
-import type { Mutant } from '../mutant.js';
+import type * as ImportModule from '../../tools/import/local-import.ts';
+import type { Mutant } from '../mutant.ts';
 
 const IMPORT = 'test/tools/import/local-import.ts';
 const UNSEEN = 'its clients run no plain import';

@@ -1,7 +1,7 @@
 /** Mutants of the archiver that `--backup` keeps running. */
 
-import type * as Stories from '../../tools/archive/kept-backup-stories.js';
-import type { Mutant } from '../mutant.js';
+import type * as Stories from '../../tools/archive/kept-backup-stories.ts';
+import type { Mutant } from '../mutant.ts';
 
 const NO_PROCESS = 'it has neither the process of --backup nor its supervisor';
 

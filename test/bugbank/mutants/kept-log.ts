@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type * as CodecModule from '../../../src/core/logic/kv/operations/command-codec.js';
-import type * as Stories from '../../io/storage/flush-stories.js';
-import type * as WorldModule from '../../runtime/replica/redis-world.js';
-import type * as RunModule from '../../support/kept-run.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as CodecModule from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type * as Stories from '../../io/storage/flush-stories.ts';
+import type * as WorldModule from '../../runtime/replica/redis-world.ts';
+import type * as RunModule from '../../support/kept-run.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const RUN = 'test/support/kept-run.ts';
 const STORIES = 'test/io/storage/flush-stories.ts';

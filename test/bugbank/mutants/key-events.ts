@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Simulated from '../../services/redis-gateway/simulated-gateway.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Simulated from '../../services/redis-gateway/simulated-gateway.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SIMULATED = 'no simulated client uses notifications or tracking';
 

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as EnrollingMemberModule from '../../support/enrolling-member.js';
-import type * as FakeKubernetesModule from '../../support/fake-kubernetes.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as EnrollingMemberModule from '../../support/enrolling-member.ts';
+import type * as FakeKubernetesModule from '../../support/fake-kubernetes.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const UPDATE = 'src/core/tools/kubernetes/update-pods.ts';
 const NO_KUBERNETES = 'the simulator has no pods';

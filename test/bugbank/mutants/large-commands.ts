@@ -1,7 +1,7 @@
 /** Mutants of the Redis commands that span several entries (G20 to G22). */
 
-import type * as Scenarios from '../../runtime/replica/large-command-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../runtime/replica/large-command-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
 const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';

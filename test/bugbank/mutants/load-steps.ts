@@ -1,7 +1,7 @@
 /** The test support modules that the `kill` functions use, loaded with the mutant applied. */
 
-import type * as Steps from '../../support/step-node.js';
-import type { Load } from '../mutant.js';
+import type * as Steps from '../../support/step-node.ts';
+import type { Load } from '../mutant.ts';
 
 export function loadSteps(load: Load): Promise<typeof Steps> {
   return load<typeof Steps>('test/support/step-node.ts');

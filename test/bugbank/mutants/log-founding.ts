@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Rescue from '../../../src/core/entry-points/library/rescue.js';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import type * as Networks from '../../entry-points/library/network.js';
-import type { StepNode } from '../../support/step-node.js';
-import type { Load, Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as Rescue from '../../../src/core/entry-points/library/rescue.ts';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type * as Networks from '../../entry-points/library/network.ts';
+import type { StepNode } from '../../support/step-node.ts';
+import type { Load, Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const FOUNDING = 'src/core/logic/omnipaxos/roles/founding.ts';
 const RESCUE = 'src/core/entry-points/library/rescue.ts';

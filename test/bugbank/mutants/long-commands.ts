@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const BUSY_PERIODS = 'src/core/runtime/replica/time/busy-periods.ts';
 /** This script needs a little more than a trial's work. */

@@ -1,7 +1,7 @@
 /** Bugs in how the effects of a user's machine reach the log and the nodes. */
 
-import type * as Scenarios from '../../runtime/replica/effect-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../runtime/replica/effect-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const OUTCOMES = 'src/core/runtime/replica/outcomes';
 const APPLICATION = 'src/core/logic/machine/application/machine-application.ts';

@@ -8,16 +8,16 @@ import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import type * as Config from '../../../src/core/io/config/cluster-layout.js';
-import type * as NodeFileSystem from '../../../src/core/io/platform/node/node-file-system.js';
-import type * as LinuxProcessesModule from '../../../src/core/io/platform/linux/processes.js';
-import type * as SocketFileModule from '../../../src/core/io/platform/node/socket-file.js';
-import type * as NodeStorage from '../../../src/core/runtime/server/node-storage.js';
-import type * as SocketListener from '../../../src/core/io/transport/socket-listener.js';
-import type * as UnixAddress from '../../../src/core/io/transport/unix-address.js';
-import type * as FrameReaderModule from '../../../src/core/logic/wire/frame-reader.js';
-import type * as Frame from '../../../src/core/logic/wire/frame.js';
-import type { Mutant } from '../mutant.js';
+import type * as Config from '../../../src/core/io/config/cluster-layout.ts';
+import type * as NodeFileSystem from '../../../src/core/io/platform/node/node-file-system.ts';
+import type * as LinuxProcessesModule from '../../../src/core/io/platform/linux/processes.ts';
+import type * as SocketFileModule from '../../../src/core/io/platform/node/socket-file.ts';
+import type * as NodeStorage from '../../../src/core/runtime/server/node-storage.ts';
+import type * as SocketListener from '../../../src/core/io/transport/socket-listener.ts';
+import type * as UnixAddress from '../../../src/core/io/transport/unix-address.ts';
+import type * as FrameReaderModule from '../../../src/core/logic/wire/frame-reader.ts';
+import type * as Frame from '../../../src/core/logic/wire/frame.ts';
+import type { Mutant } from '../mutant.ts';
 
 async function inDirectory(use: (directory: string) => Promise<void>): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-bank-'));

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type { Configuration } from '../../../src/core/base/membership.js';
-import type { StopSign, StopSigns } from '../../../src/core/logic/omnipaxos/model/stop-sign.js';
-import type { Load, Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type { Configuration } from '../../../src/core/base/membership.ts';
+import type { StopSign, StopSigns } from '../../../src/core/logic/omnipaxos/model/stop-sign.ts';
+import type { Load, Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const CONFIGURATIONS = 'src/core/logic/omnipaxos/configurations.ts';
 const REPLICATED_LOG = 'src/core/logic/omnipaxos/log/replicated-log.ts';

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Plan from '../../../src/core/management/admin/members/abandon-plan.js';
-import type * as Guard from '../../../src/core/runtime/server/abandonment.js';
-import { answersOf, fakeSurvivor, REQUEST } from '../../support/abandonment.js';
-import { textStopSigns } from '../../support/changing-cluster.js';
-import type { Load, Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as Plan from '../../../src/core/management/admin/members/abandon-plan.ts';
+import type * as Guard from '../../../src/core/runtime/server/abandonment.ts';
+import { answersOf, fakeSurvivor, REQUEST } from '../../support/abandonment.ts';
+import { textStopSigns } from '../../support/changing-cluster.ts';
+import type { Load, Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const MEMBERS = 'src/core/logic/omnipaxos/model/members.ts';
 const NARROWING = 'src/core/logic/omnipaxos/narrowing.ts';

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type * as CodecModule from '../../../src/core/logic/kv/redis/effect-codec.js';
-import type * as ComparisonModule from '../../logic/redis-commands/net-comparison.js';
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as CodecModule from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import type * as ComparisonModule from '../../logic/redis-commands/net-comparison.ts';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const EXECUTION = 'src/core/logic/redis-commands/execution';
 const NET_EFFECTS = `${EXECUTION}/net-effects.ts`;

@@ -5,8 +5,8 @@ import fs, { existsSync, fstatSync, mkdtempSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import type * as Directory from '../../../src/core/tools/object-store/directory-store.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Directory from '../../../src/core/tools/object-store/directory-store.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const STORE = 'src/core/tools/object-store/directory-store.ts';
 const unseenBySimulator = 'the simulator replaces the directory with a store of its own';

@@ -1,9 +1,9 @@
 /** Bugs in how the nodes of a user's machine agree on which commands have failed. */
 
-import type * as Probes from '../../logic/machine/probe-scenarios.js';
-import type * as Scenarios from '../../runtime/replica/outcome-scenarios.js';
-import type * as Checks from '../../runtime/replica/verification-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Probes from '../../logic/machine/probe-scenarios.ts';
+import type * as Scenarios from '../../runtime/replica/outcome-scenarios.ts';
+import type * as Checks from '../../runtime/replica/verification-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
 const RECORDER = 'src/core/runtime/replica/outcomes/outcome-recorder.ts';

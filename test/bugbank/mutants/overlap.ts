@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RedisStateModule from '../../logic/kv/redis/redis-state.js';
-import type * as Scenarios from '../../runtime/replica/overlap-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as RedisStateModule from '../../logic/kv/redis/redis-state.ts';
+import type * as Scenarios from '../../runtime/replica/overlap-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const OVERLAP = 'src/core/runtime/replica/redis/overlap.ts';
 const features = ['redis'] as const;

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type * as ZonesModule from '../../../src/core/base/zones.js';
-import type * as WorldModule from '../../support/preferring-world.js';
-import { put } from '../../support/replica-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as ZonesModule from '../../../src/core/base/zones.ts';
+import type * as WorldModule from '../../support/preferring-world.ts';
+import { put } from '../../support/replica-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const PREFERENCE = 'src/core/runtime/replica/requests/leader-preference.ts';
 const WAIT = 'src/core/runtime/replica/requests/return-wait.ts';

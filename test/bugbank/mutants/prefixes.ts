@@ -1,7 +1,7 @@
 /** Mutants of several prefixes for one credential or user (N57, N58). */
 
-import type * as Scenarios from '../../services/redis-gateway/prefix-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../services/redis-gateway/prefix-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SIMULATED = 'simulated clients have no credentials';
 const PREFIXES = 'src/core/logic/kv/model/prefixes.ts';

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import type * as FeedModule from '../../../src/core/runtime/replica/redis/event-feed.js';
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
-import type { Load, Mutant } from '../mutant.js';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import type * as FeedModule from '../../../src/core/runtime/replica/redis/event-feed.ts';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const FEED = 'src/core/runtime/replica/redis/event-feed.ts';
 const features = ['redis'] as const;

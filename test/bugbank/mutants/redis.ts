@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import type * as StateMachineModule from '../../../src/core/logic/kv/kv-state-machine.js';
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.js';
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import type * as StateMachineModule from '../../../src/core/logic/kv/kv-state-machine.ts';
+import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
+import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
 const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';

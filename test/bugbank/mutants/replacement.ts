@@ -1,12 +1,12 @@
 /** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33, Y57 to Y59). */
 
-import type * as Swaps from '../../logic/kv/redis/table-swap-scenarios.js';
-import type * as Scenarios from '../../runtime/replica/replacement-scenarios.js';
-import type * as Flushes from '../../tools/archive/flush-scenarios.js';
-import type * as Interrupted from '../../tools/import/interrupted-replacement.js';
-import type * as Nodes from '../../tools/undo/node-scenarios.js';
-import type * as Carrying from '../../tools/undo/interrupted-carrying.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Swaps from '../../logic/kv/redis/table-swap-scenarios.ts';
+import type * as Scenarios from '../../runtime/replica/replacement-scenarios.ts';
+import type * as Flushes from '../../tools/archive/flush-scenarios.ts';
+import type * as Interrupted from '../../tools/import/interrupted-replacement.ts';
+import type * as Nodes from '../../tools/undo/node-scenarios.ts';
+import type * as Carrying from '../../tools/undo/interrupted-carrying.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const APPLIER = 'src/core/logic/kv/apply-exchange.ts';
 const COMMANDS = 'src/core/logic/redis-commands/commands/replacement.ts';

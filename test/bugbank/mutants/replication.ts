@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Ballots from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as Ballots from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const FOLLOWER = 'src/core/logic/omnipaxos/roles/follower.ts';
 const LEADER = 'src/core/logic/omnipaxos/roles/leader.ts';

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/logic/kv/index.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type * as ReplicaWorldModule from '../../support/replica-world.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Kv from '../../../src/core/logic/kv/index.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type * as ReplicaWorldModule from '../../support/replica-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const SESSIONS = 'src/core/logic/kv/sessions.ts';
 

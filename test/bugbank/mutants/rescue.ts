@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Plan from '../../../src/core/tools/rescue/plan.js';
-import type * as World from '../../runtime/server/sibling-world.js';
-import type * as Damage from '../../tools/rescue/damaged-archive.js';
-import type * as Evidence from '../../tools/rescue/evidence.js';
-import type * as Surveys from '../../tools/rescue/surveys.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Plan from '../../../src/core/tools/rescue/plan.ts';
+import type * as World from '../../runtime/server/sibling-world.ts';
+import type * as Damage from '../../tools/rescue/damaged-archive.ts';
+import type * as Evidence from '../../tools/rescue/evidence.ts';
+import type * as Surveys from '../../tools/rescue/surveys.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const PLAN = 'src/core/tools/rescue/plan.ts';
 const REPORTS = 'src/core/tools/rescue/archiver-reports.ts';

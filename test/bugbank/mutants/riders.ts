@@ -1,7 +1,7 @@
 /** Mutants of the blocked pops that travel with the write that feeds them. */
 
-import type * as Scenarios from '../../services/redis-gateway/rider-scenarios.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as Scenarios from '../../services/redis-gateway/rider-scenarios.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const GATEWAY = 'src/core/services/redis-gateway';
 

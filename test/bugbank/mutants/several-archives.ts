@@ -1,9 +1,9 @@
 /** Mutants of the reports of several archives, and of the rotation of an archive's key. */
 
-import type * as Kept from '../../io/storage/kept-stories.js';
-import type * as Reports from '../../runtime/server/archive-stories.js';
-import type * as Keys from '../../tools/archive/key-stories.js';
-import type { Mutant } from '../mutant.js';
+import type * as Kept from '../../io/storage/kept-stories.ts';
+import type * as Reports from '../../runtime/server/archive-stories.ts';
+import type * as Keys from '../../tools/archive/key-stories.ts';
+import type { Mutant } from '../mutant.ts';
 
 const ONE_ARCHIVE = 'the simulator has one archive, which is not encrypted';
 

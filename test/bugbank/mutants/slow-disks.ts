@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RenewalsModule from '../../../src/core/runtime/client/coordination/renewals.js';
-import type { Sender } from '../../../src/core/runtime/client/client.js';
-import type * as SchedulerModule from '../../support/manual-scheduler.js';
-import type * as WorldModule from '../../support/replica-world.js';
-import type { Load, Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as RenewalsModule from '../../../src/core/runtime/client/coordination/renewals.ts';
+import type { Sender } from '../../../src/core/runtime/client/client.ts';
+import type * as SchedulerModule from '../../support/manual-scheduler.ts';
+import type * as WorldModule from '../../support/replica-world.ts';
+import type { Load, Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const ELECTION = 'src/core/logic/omnipaxos/roles/leader-election.ts';
 const IS_BETTER = `BETTER_DISK_FACTOR * flushTicksOf(pid) <= flushAgeTicks`;

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import type * as SlowLinks from '../../tools/simulator/slow-link-cluster.js';
-import type { Load, Mutant } from '../mutant.js';
+import type * as SlowLinks from '../../tools/simulator/slow-link-cluster.ts';
+import type { Load, Mutant } from '../mutant.ts';
 
 const ROLES = 'src/core/logic/omnipaxos/roles';
 

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/logic/kv/index.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type * as CrashStates from '../../support/crash-states.js';
-import type * as Replicas from '../../support/replica-world.js';
-import type * as Bench from '../../support/storage-bench.js';
-import type * as Snapshots from '../../support/write-snapshot.js';
-import type * as Distant from '../../tools/simulator/distant-learner.js';
-import type { Load, Mutant } from '../mutant.js';
-import { loadSteps } from './load-steps.js';
+import type * as Kv from '../../../src/core/logic/kv/index.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type * as CrashStates from '../../support/crash-states.ts';
+import type * as Replicas from '../../support/replica-world.ts';
+import type * as Bench from '../../support/storage-bench.ts';
+import type * as Snapshots from '../../support/write-snapshot.ts';
+import type * as Distant from '../../tools/simulator/distant-learner.ts';
+import type { Load, Mutant } from '../mutant.ts';
+import { loadSteps } from './load-steps.ts';
 
 const CONFIGURE: Command = { kind: 'configure', sessionLimit: 4, oneShotLimit: 4 };
 const REGISTER: Command = { kind: 'register', nonce: new Uint8Array(16).fill(7) };

@@ -2,11 +2,11 @@
 
 import { expect } from 'vitest';
 
-import type * as Watch from '../../management/cluster/credential-scenarios.js';
-import type * as Certificates from '../../runtime/server/old-certificates.js';
-import type * as Pointers from '../../tools/archive/pointer-scenarios.js';
-import type * as Kept from '../../tools/backup/kept-clients.js';
-import type { Edit, Mutant } from '../mutant.js';
+import type * as Watch from '../../management/cluster/credential-scenarios.ts';
+import type * as Certificates from '../../runtime/server/old-certificates.ts';
+import type * as Pointers from '../../tools/archive/pointer-scenarios.ts';
+import type * as Kept from '../../tools/backup/kept-clients.ts';
+import type { Edit, Mutant } from '../mutant.ts';
 
 const RENEWALS = 'src/core/runtime/server/authority/successor-renewals.ts';
 

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Rule from '../../../src/core/runtime/embedded/admission-rule.js';
-import type * as Confirm from '../../../src/core/runtime/embedded/confirm-cluster.js';
-import type * as Contact from '../../../src/core/runtime/embedded/node-contact.js';
-import type * as Check from '../../tools/simulator/command-check.js';
-import type { Mutant } from '../mutant.js';
+import type * as Rule from '../../../src/core/runtime/embedded/admission-rule.ts';
+import type * as Confirm from '../../../src/core/runtime/embedded/confirm-cluster.ts';
+import type * as Contact from '../../../src/core/runtime/embedded/node-contact.ts';
+import type * as Check from '../../tools/simulator/command-check.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
   {

@@ -1,17 +1,17 @@
 /** The verbs for expiry, transactions and the quota, typed into a shell over a state machine. */
 
-import { quotaProblem } from '../../../src/core/management/admin/findings/readings/resources.js';
+import { quotaProblem } from '../../../src/core/management/admin/findings/readings/resources.ts';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ShellRun } from '../../../src/cli/operations/shell-run.js';
-import { entryToJson, entryToLine } from '../../../src/cli/views/log-entry.js';
-import { storeOf } from '../../../src/core/management/admin/status/store-usage.js';
-import type { Client, Operation, Request } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { nonceOf } from '../../logic/kv/arbitraries.js';
-import { memoryOutput } from '../../support/memory-output.js';
+import { ShellRun } from '../../../src/cli/operations/shell-run.ts';
+import { entryToJson, entryToLine } from '../../../src/cli/views/log-entry.ts';
+import { storeOf } from '../../../src/core/management/admin/status/store-usage.ts';
+import type { Client, Operation, Request } from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { nonceOf } from '../../logic/kv/arbitraries.ts';
+import { memoryOutput } from '../../support/memory-output.ts';
 
 let state: KvStateMachine;
 

@@ -2,8 +2,8 @@
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readLines } from '../../../src/cli/operations/line-reader.js';
-import { utf8Chunks } from '../../../src/core/base/text/decode.js';
+import { readLines } from '../../../src/cli/operations/line-reader.ts';
+import { utf8Chunks } from '../../../src/core/base/text/decode.ts';
 
 async function* inPieces(bytes: Buffer, sizes: readonly number[]): AsyncGenerator<Buffer> {
   let at = 0;

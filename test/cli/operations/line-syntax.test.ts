@@ -2,8 +2,8 @@
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { columnOf, quoteWord, splitLine } from '../../../src/cli/syntax/line-syntax.js';
-import { splitOperations } from '../../../src/cli/verbs/operation-line.js';
+import { columnOf, quoteWord, splitLine } from '../../../src/cli/syntax/line-syntax.ts';
+import { splitOperations } from '../../../src/cli/verbs/operation-line.ts';
 
 function wordsOf(line: string): readonly (readonly string[])[] {
   return splitLine(line).map((statement) => statement.map(({ text }) => text));

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { readFlagText } from '../../../src/cli/operations/read-input.js';
-import { readToken } from '../../../src/cli/operations/read-token.js';
-import { readBackupAccess } from '../../../src/core/tools/archive/backup-access.js';
-import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/key-file.js';
+import { readFlagText } from '../../../src/cli/operations/read-input.ts';
+import { readToken } from '../../../src/cli/operations/read-token.ts';
+import { readBackupAccess } from '../../../src/core/tools/archive/backup-access.ts';
+import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/key-file.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-secret-files-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { ShellRun } from '../../../src/cli/operations/shell-run.js';
-import type { Client, Request } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
-import { memoryOutput } from '../../support/memory-output.js';
+import { ShellRun } from '../../../src/cli/operations/shell-run.ts';
+import type { Client, Request } from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import { memoryOutput } from '../../support/memory-output.ts';
 
 /** Each get waits until the client is closed, and each put has an unknown outcome. */
 function shellOf(deleted: (readonly string[])[]) {

@@ -4,10 +4,10 @@
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { argument } from '../../../src/cli/syntax/fields.js';
-import { decodeText, numberArgument, typedValue } from '../../../src/cli/base/value-argument.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { MAX_U64 } from '../../../src/core/runtime/client/index.js';
+import { argument } from '../../../src/cli/syntax/fields.ts';
+import { decodeText, numberArgument, typedValue } from '../../../src/cli/base/value-argument.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { MAX_U64 } from '../../../src/core/runtime/client/index.ts';
 
 function errorOf(work: () => unknown): OmnikvError {
   try {

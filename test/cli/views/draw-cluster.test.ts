@@ -8,11 +8,11 @@ import {
   drawLinks,
   hasOddLink,
   shortFault,
-} from '../../../src/cli/views/draw-cluster.js';
-import { sentenceOn } from '../../../src/core/management/admin/index.js';
-import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
-import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
-import { labPicture, labSummary, labStatus, type Lab } from '../../support/lab-status.js';
+} from '../../../src/cli/views/draw-cluster.ts';
+import { sentenceOn } from '../../../src/core/management/admin/index.ts';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.ts';
+import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
+import { labPicture, labSummary, labStatus, type Lab } from '../../support/lab-status.ts';
 
 function draw(lab: Lab): string {
   return `\n${drawCluster(labPicture(lab), labSummary(lab)).join('\n')}\n`;

@@ -2,17 +2,17 @@
 
 import { expect, it } from 'vitest';
 
-import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.js';
-import { renderSteps } from '../../../src/cli/views/recovery-steps.js';
-import { SHELL } from '../../../src/core/base/advice/index.js';
-import type { LinkStatus, NodeStatus } from '../../../src/core/logic/wire/node-status.js';
-import { failedDialsOf } from '../../../src/core/management/admin/diagnosis/connections.js';
-import { lostHalfOf } from '../../../src/core/management/admin/diagnosis/lost-half.js';
+import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.ts';
+import { renderSteps } from '../../../src/cli/views/recovery-steps.ts';
+import { SHELL } from '../../../src/core/base/advice/index.ts';
+import type { LinkStatus, NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
+import { failedDialsOf } from '../../../src/core/management/admin/diagnosis/connections.ts';
+import { lostHalfOf } from '../../../src/core/management/admin/diagnosis/lost-half.ts';
 import type {
   ClusterExplanation,
   ClusterStatus,
-} from '../../../src/core/management/admin/index.js';
-import { configurationOf } from '../../support/abandonment.js';
+} from '../../../src/core/management/admin/index.ts';
+import { configurationOf } from '../../support/abandonment.ts';
 
 /** What `why` adds for nodes in these states, if the running ones report `link` for all others. */
 function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30_000 }) {

@@ -1,21 +1,21 @@
 /** Faults as text, for commands and for status. */
 
-import { faultToJson } from '../../../src/core/management/admin/index.js';
+import { faultToJson } from '../../../src/core/management/admin/index.ts';
 import { describe, expect, it } from 'vitest';
 
-import { faultLines, healedLines, renderFaults } from '../../../src/cli/views/render-faults.js';
+import { faultLines, healedLines, renderFaults } from '../../../src/cli/views/render-faults.ts';
 import {
   renderBrokenLinks,
   renderHealed,
   renderScenario,
-} from '../../../src/cli/views/render-links.js';
+} from '../../../src/cli/views/render-links.ts';
 import {
   CUT,
   NO_FAULT,
   type DirectedFault,
   type LinkFault,
-} from '../../../src/core/logic/wire/link-fault.js';
-import { memoryOutput } from '../../support/memory-output.js';
+} from '../../../src/core/logic/wire/link-fault.ts';
+import { memoryOutput } from '../../support/memory-output.ts';
 
 const NOW = 1_000_000;
 

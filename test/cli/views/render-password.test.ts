@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { Output } from '../../../src/cli/terminal/output.js';
-import { renderPassword } from '../../../src/cli/views/render-access.js';
+import { Output } from '../../../src/cli/terminal/output.ts';
+import { renderPassword } from '../../../src/cli/views/render-access.ts';
 
 it.each([
   ['redis://127.0.0.1:6379', /as in redis:\/\/shop:PASSWORD@127.0.0.1:6379\/1$/m],

@@ -3,11 +3,11 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { Screen } from '../../../src/cli/terminal/screen.js';
-import { TopRun } from '../../../src/cli/views/top-run.js';
-import type { ClusterSample } from '../../../src/core/management/admin/index.js';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
-import { memoryOutput } from '../../support/memory-output.js';
+import { Screen } from '../../../src/cli/terminal/screen.ts';
+import { TopRun } from '../../../src/cli/views/top-run.ts';
+import type { ClusterSample } from '../../../src/core/management/admin/index.ts';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.ts';
+import { memoryOutput } from '../../support/memory-output.ts';
 
 function look(atMs: number, lab: Lab): ClusterSample {
   return { status: labStatus(lab), overview: labPicture(lab), atMs };

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, OmnikvError, StandardSchema } from '../../../src/core/entry-points/api/index.js';
-import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
-import { FakeCluster } from '../../runtime/client/fake-cluster.js';
+import type { Kv, OmnikvError, StandardSchema } from '../../../src/core/entry-points/api/index.ts';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.ts';
+import { FakeCluster } from '../../runtime/client/fake-cluster.ts';
 
 function opened() {
   const cluster = new FakeCluster();

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { connect, type ConnectOptions } from '../../../src/core/entry-points/api/index.js';
-import { initCluster } from '../../../src/core/management/cluster/index.js';
-import * as library from '../../../src/core/index.js';
+import { connect, type ConnectOptions } from '../../../src/core/entry-points/api/index.ts';
+import { initCluster } from '../../../src/core/management/cluster/index.ts';
+import * as library from '../../../src/core/index.ts';
 
 let root: string;
 

@@ -7,10 +7,10 @@ import { describe, expect, it } from 'vitest';
 import {
   ConditionFailedError,
   UnknownOutcomeError,
-} from '../../../src/core/entry-points/api/index.js';
-import type { Kv } from '../../../src/core/entry-points/api/index.js';
-import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
-import { FakeCluster, inTurn } from '../../runtime/client/fake-cluster.js';
+} from '../../../src/core/entry-points/api/index.ts';
+import type { Kv } from '../../../src/core/entry-points/api/index.ts';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.ts';
+import { FakeCluster, inTurn } from '../../runtime/client/fake-cluster.ts';
 
 function opened(): { readonly cluster: FakeCluster; readonly kv: Kv } {
   const cluster = new FakeCluster();

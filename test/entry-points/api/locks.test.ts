@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, Lock } from '../../../src/core/entry-points/api/index.js';
-import { kindOf, track, VirtualCluster, Wire } from './virtual-cluster.js';
+import type { Kv, Lock } from '../../../src/core/entry-points/api/index.ts';
+import { kindOf, track, VirtualCluster, Wire } from './virtual-cluster.ts';
 
 const SHORT = { ttlMs: 1_000 };
 

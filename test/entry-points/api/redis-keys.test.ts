@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { batchOf } from '../../runtime/replica/redis-world.js';
-import { follow, VirtualCluster, Wire } from './virtual-cluster.js';
+import { batchOf } from '../../runtime/replica/redis-world.ts';
+import { follow, VirtualCluster, Wire } from './virtual-cluster.ts';
 
 /** A cluster in which the key `jobs` holds a list. */
 async function opened() {

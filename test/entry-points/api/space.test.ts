@@ -3,9 +3,9 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 
-import type { Kv, Space, StandardSchema } from '../../../src/core/entry-points/api/index.js';
-import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
-import { FakeCluster } from '../../runtime/client/fake-cluster.js';
+import type { Kv, Space, StandardSchema } from '../../../src/core/entry-points/api/index.ts';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.ts';
+import { FakeCluster } from '../../runtime/client/fake-cluster.ts';
 
 function opened(): {
   readonly kv: Kv;

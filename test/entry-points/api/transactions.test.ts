@@ -3,8 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { ConditionFailedError, type Kv } from '../../../src/core/entry-points/api/index.js';
-import { VirtualCluster, Wire } from './virtual-cluster.js';
+import { ConditionFailedError, type Kv } from '../../../src/core/entry-points/api/index.ts';
+import { VirtualCluster, Wire } from './virtual-cluster.ts';
 
 function opened() {
   const cluster = new VirtualCluster();

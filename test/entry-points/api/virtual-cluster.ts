@@ -1,27 +1,27 @@
 /** Real `Kv` handles on real replicas, in virtual time. */
 
-import type { Kv } from '../../../src/core/entry-points/api/index.js';
+import type { Kv } from '../../../src/core/entry-points/api/index.ts';
 import {
   openHandle,
   type ConnectionHandlers,
   type Connector,
-} from '../../../src/core/runtime/client/index.js';
-import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.js';
-import { unixEndpoint } from '../../../src/core/base/endpoint.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import type { ChangeHistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
+} from '../../../src/core/runtime/client/index.ts';
+import { KvHandle } from '../../../src/core/runtime/client/kv/kv-handle.ts';
+import { unixEndpoint } from '../../../src/core/base/endpoint.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.ts';
+import type { ChangeHistorySizes } from '../../../src/core/runtime/replica/watch/change-history.ts';
 import type {
   ClientRequest,
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../src/core/logic/wire/client-messages.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
 import {
   encodeClientRequest,
   isReplicaRequest,
-} from '../../../src/core/logic/wire/client-request-codec.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
-import { ReplicaWorld } from '../../support/replica-world.js';
+} from '../../../src/core/logic/wire/client-request-codec.ts';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.ts';
+import { ReplicaWorld } from '../../support/replica-world.ts';
 
 const TICK_MS = 10;
 

@@ -3,9 +3,9 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, KvValue, StateChange } from '../../../src/core/entry-points/api/index.js';
-import { refused } from '../../runtime/client/fake-cluster.js';
-import { follow, track, VirtualCluster, Wire } from './virtual-cluster.js';
+import type { Kv, KvValue, StateChange } from '../../../src/core/entry-points/api/index.ts';
+import { refused } from '../../runtime/client/fake-cluster.ts';
+import { follow, track, VirtualCluster, Wire } from './virtual-cluster.ts';
 
 const SMALL_HISTORY = { changeBytes: 16_384, valueBytes: 16_384 };
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { MAX_LEADERLESS_TIMEOUTS } from '../../../src/core/base/limits.js';
-import * as library from '../../../src/core/index.js';
-import { MemoryStorage, OmnikvError, UnknownOutcomeError } from '../../../src/core/index.js';
-import { asJson, Network, THREE } from './network.js';
-import { collectWarnings, Programs, TIMEOUT, type Sent } from './programs.js';
-import { forgetsAReplacedEntry, ignoresALateEntry } from './returning-leader.js';
+import { MAX_LEADERLESS_TIMEOUTS } from '../../../src/core/base/limits.ts';
+import * as library from '../../../src/core/index.ts';
+import { MemoryStorage, OmnikvError, UnknownOutcomeError } from '../../../src/core/index.ts';
+import { asJson, Network, THREE } from './network.ts';
+import { collectWarnings, Programs, TIMEOUT, type Sent } from './programs.ts';
+import { forgetsAReplacedEntry, ignoresALateEntry } from './returning-leader.ts';
 
 collectWarnings();
 

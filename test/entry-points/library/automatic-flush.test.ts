@@ -2,9 +2,9 @@
 
 import { setImmediate as yieldLoop } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test, vi, type MockInstance } from 'vitest';
-import { MemoryStorage, OmniPaxosConfig } from '../../../src/core/index.js';
-import { ManualDisk } from '../../support/manual-disk.js';
-import { CLUSTER_ID, entry, StorageBench, texts } from '../../support/storage-bench.js';
+import { MemoryStorage, OmniPaxosConfig } from '../../../src/core/index.ts';
+import { ManualDisk } from '../../support/manual-disk.ts';
+import { CLUSTER_ID, entry, StorageBench, texts } from '../../support/storage-bench.ts';
 
 const alone = new OmniPaxosConfig({ configurationId: 1, pid: 1, peers: [] });
 let warn: MockInstance;

@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { MAX_WAITING_READS } from '../../../src/core/base/limits.js';
-import { movedItems } from '../../support/moved-items.js';
-import { Programs, TIMEOUT } from './programs.js';
+import { MAX_WAITING_READS } from '../../../src/core/base/limits.ts';
+import { movedItems } from '../../support/moved-items.ts';
+import { Programs, TIMEOUT } from './programs.ts';
 
 const COUNT = 6_000;
 /** A queue that moves all its items in each call exceeds this at least tenfold. */

@@ -5,8 +5,8 @@ import {
   jsonCodec,
   MessageReader,
   type ControlMessage,
-} from '../../../src/core/index.js';
-import { Programs } from './programs.js';
+} from '../../../src/core/index.ts';
+import { Programs } from './programs.ts';
 
 const configuration = {
   configurationId: 2,

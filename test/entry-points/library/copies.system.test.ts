@@ -15,9 +15,9 @@ import {
   type EntryCodec,
   type Message,
   type Storage,
-} from '../../../src/core/index.js';
-import { asSent } from '../../../src/core/entry-points/library/wire-form.js';
-import { Servers } from './servers.js';
+} from '../../../src/core/index.ts';
+import { asSent } from '../../../src/core/entry-points/library/wire-form.ts';
+import { Servers } from './servers.ts';
 
 const BALLOT = Object.freeze({ configurationId: 1, n: 1, priority: 0, pid: 1 });
 

@@ -7,8 +7,8 @@ import {
   type Storage,
   type StorageBatch,
   type StorageWithSnapshots,
-} from '../../../src/core/index.js';
-import { infoOf } from '../../../src/core/io/storage/own-snapshots.js';
+} from '../../../src/core/index.ts';
+import { infoOf } from '../../../src/core/io/storage/own-snapshots.ts';
 
 /** A storage of a program's own. A crash loses its unflushed batches and unfinished snapshots. */
 export class CrashingStorage<T> implements StorageWithSnapshots<T> {

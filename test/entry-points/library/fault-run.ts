@@ -6,11 +6,11 @@
 
 import assert from 'node:assert/strict';
 
-import { MAX_LEADERLESS_TIMEOUTS } from '../../../src/core/base/limits.js';
-import type * as current from '../../../src/core/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { CrashingStorage } from './crashing-storage.js';
-import { isMember, RunHistory, type Call, type Life } from './run-history.js';
+import { MAX_LEADERLESS_TIMEOUTS } from '../../../src/core/base/limits.ts';
+import type * as current from '../../../src/core/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { CrashingStorage } from './crashing-storage.ts';
+import { isMember, RunHistory, type Call, type Life } from './run-history.ts';
 
 export type Library = typeof current;
 type Sent = current.ClusterMessage<unknown>;

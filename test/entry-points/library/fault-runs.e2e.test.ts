@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
-import * as library from '../../../src/core/index.js';
-import { releasedBuild, SUPPORTED_COMMIT } from '../../support/released-build.js';
-import { sweep } from '../../support/sweep.js';
-import { sweepRuns, type Library } from './fault-run.js';
+import * as library from '../../../src/core/index.ts';
+import { releasedBuild, SUPPORTED_COMMIT } from '../../support/released-build.ts';
+import { sweep } from '../../support/sweep.ts';
+import { sweepRuns, type Library } from './fault-run.ts';
 
 let oldLibrary: Library;
 

@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import * as library from '../../../src/core/index.js';
-import { sweep } from '../../support/sweep.js';
-import { sweepRuns } from './fault-run.js';
+import * as library from '../../../src/core/index.ts';
+import { sweep } from '../../support/sweep.ts';
+import { sweepRuns } from './fault-run.ts';
 
 const firstSeeds = Array.from({ length: sweep({ part: 1, whole: 200 }) }, (_, at) => 1 + 40 * at);
 

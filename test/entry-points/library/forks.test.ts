@@ -10,7 +10,7 @@ import {
   type EntryCodec,
   type Message,
   type OmniPaxos,
-} from '../../../src/core/index.js';
+} from '../../../src/core/index.ts';
 
 type Entry = Record<string, unknown>;
 type Carry = (message: Message<Entry>) => Message<Entry>;

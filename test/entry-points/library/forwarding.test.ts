@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { encodeMessage, jsonCodec, MemoryStorage, MessageReader } from '../../../src/core/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { asJson, Network, THREE, withHeader } from './network.js';
-import { TIMEOUT, type Sent } from './programs.js';
+import { encodeMessage, jsonCodec, MemoryStorage, MessageReader } from '../../../src/core/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { asJson, Network, THREE, withHeader } from './network.ts';
+import { TIMEOUT, type Sent } from './programs.ts';
 
 const codec = jsonCodec();
 const asBytes = (message: Sent) => new MessageReader(codec).push(encodeMessage(message, codec));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { CrashingStorage } from './crashing-storage.js';
-import { Network, THREE, withHeader } from './network.js';
-import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
+import { CrashingStorage } from './crashing-storage.ts';
+import { Network, THREE, withHeader } from './network.ts';
+import { collectWarnings, TIMEOUT, type Sent } from './programs.ts';
 
 collectWarnings();
 const FIVE = [1, 2, 3, 4, 5];

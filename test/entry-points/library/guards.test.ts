@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { entryDigest } from '../../../src/core/entry-points/library/named/entry-digest.js';
-import { CrashingStorage } from './crashing-storage.js';
-import { Network, THREE, withHeader } from './network.js';
-import { collectWarnings, Programs, TIMEOUT, type Settings } from './programs.js';
+import { entryDigest } from '../../../src/core/entry-points/library/named/entry-digest.ts';
+import { CrashingStorage } from './crashing-storage.ts';
+import { Network, THREE, withHeader } from './network.ts';
+import { collectWarnings, Programs, TIMEOUT, type Settings } from './programs.ts';
 
 const warnings = collectWarnings();
 const warningsOf = (pid: number) =>

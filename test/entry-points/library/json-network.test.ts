@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { MemoryStorage } from '../../../src/core/index.js';
-import { asJson, Network, THREE } from './network.js';
-import type { Sent } from './programs.js';
+import { MemoryStorage } from '../../../src/core/index.ts';
+import { asJson, Network, THREE } from './network.ts';
+import type { Sent } from './programs.ts';
 
 class Parcel {
   readonly sentAt: Date;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Header } from '../../../src/core/entry-points/library/message-header.js';
-import { CrashingStorage } from './crashing-storage.js';
-import { Network, THREE, UNGUARDED, withHeader } from './network.js';
-import { collectWarnings, TIMEOUT, type Sent } from './programs.js';
+import type { Header } from '../../../src/core/entry-points/library/message-header.ts';
+import { CrashingStorage } from './crashing-storage.ts';
+import { Network, THREE, UNGUARDED, withHeader } from './network.ts';
+import { collectWarnings, TIMEOUT, type Sent } from './programs.ts';
 
 const warnings = collectWarnings();
 const LOST = { code: 'OMNIKV_DATA_MISSING' };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryStorage, type Message } from '../../../src/core/index.js';
-import { Servers } from './servers.js';
+import { MemoryStorage, type Message } from '../../../src/core/index.ts';
+import { Servers } from './servers.ts';
 
 function newServers(): Servers<unknown> {
   return new Servers([new MemoryStorage(), new MemoryStorage(), new MemoryStorage()]);

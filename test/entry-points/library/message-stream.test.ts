@@ -10,9 +10,9 @@ import {
   MessageReader,
   OmniPaxosConfig,
   type OmniPaxos,
-} from '../../../src/core/index.js';
-import { asSent } from '../../../src/core/entry-points/library/wire-form.js';
-import { peerMessage } from '../../logic/wire/arbitraries.js';
+} from '../../../src/core/index.ts';
+import { asSent } from '../../../src/core/entry-points/library/wire-form.ts';
+import { peerMessage } from '../../logic/wire/arbitraries.ts';
 
 interface KeyValue {
   readonly key: string;

@@ -1,9 +1,9 @@
 /** Servers on a network that delivers at once. A server that throws leaves, as its process would. */
 
-import * as current from '../../../src/core/index.js';
-import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
-import type { Library } from './fault-run.js';
-import { TIMEOUT, type Sent } from './programs.js';
+import * as current from '../../../src/core/index.ts';
+import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.ts';
+import type { Library } from './fault-run.ts';
+import { TIMEOUT, type Sent } from './programs.ts';
 
 export const THREE = [1, 2, 3];
 /** The bare protocol, in which an empty storage votes. */

@@ -11,8 +11,8 @@ import {
   PersistentStorage,
   PersistentStorageConfig,
   type OmnikvError,
-} from '../../../src/core/index.js';
-import { Network, THREE } from './network.js';
+} from '../../../src/core/index.ts';
+import { Network, THREE } from './network.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-options-'));
 afterAll(() => rmSync(directory, { recursive: true }));

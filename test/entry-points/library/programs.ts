@@ -11,8 +11,8 @@ import {
   type NamedOmniPaxos,
   type OmniPaxosConfigOptions,
   type Storage,
-} from '../../../src/core/index.js';
-import { CrashingStorage } from './crashing-storage.js';
+} from '../../../src/core/index.ts';
+import { CrashingStorage } from './crashing-storage.ts';
 
 export const TIMEOUT = 10;
 export type Sent = ClusterMessage<unknown>;

@@ -9,10 +9,10 @@ import {
   MessageReader,
   OmnikvError,
   type Configuration,
-} from '../../../src/core/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { CrashingStorage } from './crashing-storage.js';
-import { Programs, type Program, type Sent } from './programs.js';
+} from '../../../src/core/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { CrashingStorage } from './crashing-storage.ts';
+import { Programs, type Program, type Sent } from './programs.ts';
 
 const FAULTY_TICKS = 1_500;
 const MAX_TICKS = 5_000;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { collectWarnings, type Sent } from './programs.js';
-import { RandomRun } from './random-run.js';
+import { sweep } from '../../support/sweep.ts';
+import { collectWarnings, type Sent } from './programs.ts';
+import { RandomRun } from './random-run.ts';
 
 const warnings = collectWarnings();
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { MemoryStorage, type RescueOptions } from '../../../src/core/index.js';
-import { asJson, Network, THREE } from './network.js';
-import { collectWarnings, TIMEOUT } from './programs.js';
+import { MemoryStorage, type RescueOptions } from '../../../src/core/index.ts';
+import { asJson, Network, THREE } from './network.ts';
+import { collectWarnings, TIMEOUT } from './programs.ts';
 
 const warnings = collectWarnings();
 const LOST = { code: 'OMNIKV_DATA_MISSING' };

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import type { Library } from './fault-run.js';
-import { Network, THREE } from './network.js';
-import type { Sent } from './programs.js';
+import type { Library } from './fault-run.ts';
+import { Network, THREE } from './network.ts';
+import type { Sent } from './programs.ts';
 
 function start(library: Library) {
   const network = Network.of(THREE, { library }).write(1, 'first');

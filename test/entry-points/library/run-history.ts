@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 
-import type * as current from '../../../src/core/index.js';
-import { compareBallots } from '../../../src/core/logic/omnipaxos/model/ballot.js';
+import type * as current from '../../../src/core/index.ts';
+import { compareBallots } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
 
 /** One server from its start until its crash. */
 export interface Life {

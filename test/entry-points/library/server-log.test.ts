@@ -4,9 +4,9 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { MAX_NODE_LOG_BYTES } from '../../../src/core/base/limits.js';
-import { MemoryStorage, OmniPaxosConfig, type NodeLogger } from '../../../src/core/index.js';
-import { Servers } from './servers.js';
+import { MAX_NODE_LOG_BYTES } from '../../../src/core/base/limits.ts';
+import { MemoryStorage, OmniPaxosConfig, type NodeLogger } from '../../../src/core/index.ts';
+import { Servers } from './servers.ts';
 
 let directory: string;
 beforeEach(() => void (directory = fs.mkdtempSync(join(tmpdir(), 'omnikv-server-log-'))));

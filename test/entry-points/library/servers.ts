@@ -4,7 +4,7 @@ import {
   type Message,
   type OmniPaxos,
   type Storage,
-} from '../../../src/core/index.js';
+} from '../../../src/core/index.ts';
 
 /** Three library servers on a network that delivers at once. */
 export class Servers<T> {

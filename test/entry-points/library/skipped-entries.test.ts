@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Decided } from '../../../src/core/index.js';
-import { CrashingStorage } from './crashing-storage.js';
-import { Network, THREE } from './network.js';
-import { TIMEOUT } from './programs.js';
+import type { Decided } from '../../../src/core/index.ts';
+import { CrashingStorage } from './crashing-storage.ts';
+import { Network, THREE } from './network.ts';
+import { TIMEOUT } from './programs.ts';
 
 describe('a fromIdx beyond the log (Z23)', () => {
   const take = (network: Network, fromIdx?: number) => [...network.at(1).takeDecided({ fromIdx })];

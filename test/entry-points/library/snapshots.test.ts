@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
 
-import { MAX_LOG_BEHIND_SERVED_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_LOG_BEHIND_SERVED_BYTES } from '../../../src/core/base/limits.ts';
 import {
   MemoryStorage,
   OmnikvError,
   OmniPaxosConfig,
   type SnapshotOptions,
-} from '../../../src/core/index.js';
-import { collectWarnings, Programs, TIMEOUT, type Sent, type Settings } from './programs.js';
+} from '../../../src/core/index.ts';
+import { collectWarnings, Programs, TIMEOUT, type Sent, type Settings } from './programs.ts';
 
 const warnings = collectWarnings();
 const LARGE = { paddingBytes: 900_000 };

@@ -9,10 +9,10 @@ import {
   withStopSigns,
   type EntryCodec,
   type StopSign,
-} from '../../../src/core/index.js';
-import { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { StorageBench } from '../../support/storage-bench.js';
-import { Servers } from './servers.js';
+} from '../../../src/core/index.ts';
+import { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { StorageBench } from '../../support/storage-bench.ts';
+import { Servers } from './servers.ts';
 
 interface Dated {
   at: Date;

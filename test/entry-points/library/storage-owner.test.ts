@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { MemoryStorage } from '../../../src/core/index.js';
-import { Network, THREE } from './network.js';
+import { MemoryStorage } from '../../../src/core/index.ts';
+import { Network, THREE } from './network.ts';
 
 const SHARED = expect.objectContaining({ code: 'OMNIKV_CONFIG_CHANGED' });
 

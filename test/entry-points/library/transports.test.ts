@@ -1,9 +1,9 @@
 import { deserialize, serialize } from 'node:v8';
 import { expect, it } from 'vitest';
 
-import { encodeMessage, MemoryStorage, MessageReader } from '../../../src/core/index.js';
-import { Network, THREE } from './network.js';
-import type { Sent } from './programs.js';
+import { encodeMessage, MemoryStorage, MessageReader } from '../../../src/core/index.ts';
+import { Network, THREE } from './network.ts';
+import type { Sent } from './programs.ts';
 import {
   BUILT_IN_TRANSPORTS,
   checkTransport,
@@ -12,7 +12,7 @@ import {
   outcomesOf,
   REFUSABLE,
   routesOf,
-} from './transports.js';
+} from './transports.ts';
 
 const asJson = BUILT_IN_TRANSPORTS.JSON!;
 

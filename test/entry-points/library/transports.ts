@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 
-import { Network, THREE } from './network.js';
-import type { Sent } from './programs.js';
+import { Network, THREE } from './network.ts';
+import type { Sent } from './programs.ts';
 
 export type Transport = (message: Sent) => Sent;
 

@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 
-import { collectWarnings, Programs, TIMEOUT } from './programs.js';
+import { collectWarnings, Programs, TIMEOUT } from './programs.ts';
 
 const warnings = collectWarnings();
 afterEach(() => expect(warnings).toEqual([]));

@@ -18,8 +18,8 @@ import {
   type Message,
   type OmniPaxos,
   type Storage,
-} from '../../../src/core/index.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+} from '../../../src/core/index.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
 
 // "We begin by defining the type that we want our log entries to contain."
 interface KeyValue {

@@ -7,9 +7,9 @@ import {
   HISTORY_HEADER,
   type CheckLimits,
   type HistoryEntry,
-} from '../../../src/core/tools/checker/index.js';
-import type { VerifiedNode, VerifyReport } from '../../../src/core/management/admin/index.js';
-import { judgeHistory, judgeStates } from '../../../src/core/entry-points/testing/judge.js';
+} from '../../../src/core/tools/checker/index.ts';
+import type { VerifiedNode, VerifyReport } from '../../../src/core/management/admin/index.ts';
+import { judgeHistory, judgeStates } from '../../../src/core/entry-points/testing/judge.ts';
 
 function reportOf(
   verdict: VerifyReport['verdict'],

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-import { storageContract } from '../../../src/core/entry-points/testing/storage/storage-contract.js';
-import { MemoryStorage, OmniPaxosConfig } from '../../../src/core/index.js';
+import { storageContract } from '../../../src/core/entry-points/testing/storage/storage-contract.ts';
+import { MemoryStorage, OmniPaxosConfig } from '../../../src/core/index.ts';
 
 const OPTIONS = {
   create: () => new MemoryStorage<string>(),

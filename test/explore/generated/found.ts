@@ -3,7 +3,7 @@
  * that the same mistake in the source fails CI.
  */
 
-import type { ScenarioName } from '../scenarios.js';
+import type { ScenarioName } from '../scenarios.ts';
 
 export const FOUND: Readonly<Record<string, Readonly<Record<string, ScenarioName>>>> = {
   'leader.isReady: #isReady': { true: 'leads-twice', false: 'old-votes' },

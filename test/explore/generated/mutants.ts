@@ -6,9 +6,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { compareBallots } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { loadProtocol, PROTOCOL_FOLDER, ROOT, type Protocol } from '../model/load-protocol.js';
-import { comparisonsIn, type Comparison } from './comparisons.js';
+import { compareBallots } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { loadProtocol, PROTOCOL_FOLDER, ROOT, type Protocol } from '../model/load-protocol.ts';
+import { comparisonsIn, type Comparison } from './comparisons.ts';
 
 /**
  * The files that are mutated, each with the functions that are left out. Those only report a status,

@@ -4,16 +4,16 @@
  * with a TypeError, or stops exposing a mutant.
  */
 
-import type { Configurations } from '../../../src/core/logic/omnipaxos/configurations.js';
-import type { ReplicatedLog } from '../../../src/core/logic/omnipaxos/log/replicated-log.js';
-import type { Ballot, Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import type { Narrowing } from '../../../src/core/logic/omnipaxos/narrowing.js';
-import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import type { Leader } from '../../../src/core/logic/omnipaxos/roles/leader.js';
-import type { Participant } from '../../../src/core/logic/omnipaxos/roles/participant.js';
-import type { ProtocolContext } from '../../../src/core/logic/omnipaxos/roles/protocol-context.js';
-import type { Entry } from './inputs.js';
+import type { Configurations } from '../../../src/core/logic/omnipaxos/configurations.ts';
+import type { ReplicatedLog } from '../../../src/core/logic/omnipaxos/log/replicated-log.ts';
+import type { Ballot, Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { Narrowing } from '../../../src/core/logic/omnipaxos/narrowing.ts';
+import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import type { Leader } from '../../../src/core/logic/omnipaxos/roles/leader.ts';
+import type { Participant } from '../../../src/core/logic/omnipaxos/roles/participant.ts';
+import type { ProtocolContext } from '../../../src/core/logic/omnipaxos/roles/protocol-context.ts';
+import type { Entry } from './inputs.ts';
 
 export interface OpenNode extends OmniPaxos<Entry> {
   readonly _configurations: OpenConfigurations;

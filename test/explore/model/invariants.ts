@@ -1,8 +1,8 @@
 /** The safety properties. They use what the servers have decided and what their disks hold. */
 
-import type { Membership } from '../../../src/core/base/membership.js';
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { formatLog, nameOf, type Entry } from './inputs.js';
+import type { Membership } from '../../../src/core/base/membership.ts';
+import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { formatLog, nameOf, type Entry } from './inputs.ts';
 
 export class Violation extends Error {}
 

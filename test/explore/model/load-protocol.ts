@@ -9,10 +9,10 @@ import { readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { rolldown, type Plugin } from 'rolldown';
 
-import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import type { requestDecided } from '../../../src/core/logic/omnipaxos/roles/decided-transfer.js';
-import { applyEdits } from '../../bugbank/mutant-plugin.js';
-import type { Edit } from '../../bugbank/mutant.js';
+import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import type { requestDecided } from '../../../src/core/logic/omnipaxos/roles/decided-transfer.ts';
+import { applyEdits } from '../../bugbank/mutant-plugin.ts';
+import type { Edit } from '../../bugbank/mutant.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../../..');
 export const PROTOCOL_FOLDER = 'src/core/logic/omnipaxos';

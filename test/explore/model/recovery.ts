@@ -5,11 +5,11 @@
  * connections, so they must find each other with their own heartbeats and requests.
  */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import type { Entry } from './inputs.js';
-import { areCompatible, mostDecided, Violation } from './invariants.js';
-import { ELECTION_TICKS, type Server, type Setup } from './server.js';
+import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { Entry } from './inputs.ts';
+import { areCompatible, mostDecided, Violation } from './invariants.ts';
+import { ELECTION_TICKS, type Server, type Setup } from './server.ts';
 
 const MAX_ELECTION_TIMEOUTS = 30;
 /** Servers that answer each other without end must not keep the time from passing. */

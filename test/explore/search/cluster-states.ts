@@ -5,8 +5,8 @@
  * that can follow the covered state can also follow the other, so only that one is searched.
  */
 
-import type { Cluster } from './cluster.js';
-import type { ServerStates, StepId } from './server-states.js';
+import type { Cluster } from './cluster.ts';
+import type { ServerStates, StepId } from './server-states.ts';
 
 /** The fields of a state's row. The ids of its servers' states follow them. */
 const PARENT = 0;

@@ -5,9 +5,9 @@
  * a finding, because findings are replayed without it.
  */
 
-import type { Fifo } from '../../../src/core/base/fifo.js';
-import type { Scenario } from '../model/scenario.js';
-import type { Server } from '../model/server.js';
+import type { Fifo } from '../../../src/core/base/fifo.ts';
+import type { Scenario } from '../model/scenario.ts';
+import type { Server } from '../model/server.ts';
 
 /** Any other field, including a new one, is part of the state. */
 const NOT_STATE = new Set(

@@ -1,9 +1,9 @@
 /** Turns a path of the search into steps that real servers can take one after another. */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Step } from '../model/inputs.js';
-import { Cluster } from './cluster.js';
-import type { ServerState, ServerStates, StepId } from './server-states.js';
+import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Step } from '../model/inputs.ts';
+import { Cluster } from './cluster.ts';
+import type { ServerState, ServerStates, StepId } from './server-states.ts';
 
 /** Inserts those silent steps (see cluster.ts) that send a message which the path needs. */
 export function withSilentSteps(

@@ -1,11 +1,11 @@
 /** Visits every state of a scenario, breadth first, so that a finding has a short path. */
 
-import type { Membership } from '../../../src/core/base/membership.js';
-import { ballotsEqual, type Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { isAction, type Entry, type Step } from '../model/inputs.js';
-import { checkCluster, mostDecided, Violation } from '../model/invariants.js';
-import { Stall } from '../model/recovery.js';
+import type { Membership } from '../../../src/core/base/membership.ts';
+import { ballotsEqual, type Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { isAction, type Entry, type Step } from '../model/inputs.ts';
+import { checkCluster, mostDecided, Violation } from '../model/invariants.ts';
+import { Stall } from '../model/recovery.ts';
 import {
   countAtStart,
   firstMembership,
@@ -13,13 +13,13 @@ import {
   pidsOf,
   type MessageKind,
   type Move,
-} from '../model/scenario.js';
-import type { Setup } from '../model/server.js';
-import { ClusterStates, NONE } from './cluster-states.js';
-import { Cluster } from './cluster.js';
-import { withSilentSteps } from './full-path.js';
-import { ProgressCheck } from './progress-check.js';
-import { ServerStates, type ServerState, type StepId } from './server-states.js';
+} from '../model/scenario.ts';
+import type { Setup } from '../model/server.ts';
+import { ClusterStates, NONE } from './cluster-states.ts';
+import { Cluster } from './cluster.ts';
+import { withSilentSteps } from './full-path.ts';
+import { ProgressCheck } from './progress-check.ts';
+import { ServerStates, type ServerState, type StepId } from './server-states.ts';
 
 export interface Finding {
   readonly message: string;

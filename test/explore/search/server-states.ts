@@ -6,13 +6,13 @@
  * be copied, so it is rebuilt by repeating the inputs that first led to its state.
  */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { ACTIONS, type Action, type Entry, type Input, type Step } from '../model/inputs.js';
-import { Violation, type Observed } from '../model/invariants.js';
-import { limitOf, pidsOf, type Scenario } from '../model/scenario.js';
-import { Server, type Setup } from '../model/server.js';
-import { fingerprintOf, normalize } from './fingerprint.js';
-import { isStale } from './stale-messages.js';
+import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { ACTIONS, type Action, type Entry, type Input, type Step } from '../model/inputs.ts';
+import { Violation, type Observed } from '../model/invariants.ts';
+import { limitOf, pidsOf, type Scenario } from '../model/scenario.ts';
+import { Server, type Setup } from '../model/server.ts';
+import { fingerprintOf, normalize } from './fingerprint.ts';
+import { isStale } from './stale-messages.ts';
 
 /** The index of a step in `ServerStates.steps`. A message is the step in which it is received. */
 export type StepId = number;

@@ -9,10 +9,10 @@ import {
   ballotsEqual,
   compareBallots,
   type Ballot,
-} from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import type { Entry } from '../model/inputs.js';
-import type { Server } from '../model/server.js';
+} from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { Entry } from '../model/inputs.ts';
+import type { Server } from '../model/server.ts';
 
 /** The caller must have checked that the message does not change the server now. */
 export function isStale(message: Message<Entry>, server: Server): boolean {

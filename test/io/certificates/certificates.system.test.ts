@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { identityOfCertificate } from '../../../src/core/io/certificates/certificate-fields.js';
+import { identityOfCertificate } from '../../../src/core/io/certificates/certificate-fields.ts';
 import {
   createKey,
   ensureAuthority,
@@ -23,10 +23,10 @@ import {
   readAuthority,
   readCredentials,
   readNodeCredentials,
-} from '../../../src/core/io/certificates/index.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { listOwn } from '../../../src/core/management/cluster/directory/own-files.js';
+} from '../../../src/core/io/certificates/index.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { listOwn } from '../../../src/core/management/cluster/directory/own-files.ts';
 
 function keysOf(of: ClusterLayout): string[] {
   const own = listOwn({ layout: of, fileSystem: nodeFileSystem }, 'cluster');

@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { readClusterConfig } from '../../../src/core/io/config/cluster-config.js';
-import { readConfigFile } from '../../../src/core/io/config/config-file.js';
-import { encodeLinksFile, parseLinksFile } from '../../../src/core/io/config/links-file.js';
-import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
-import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
+import { readClusterConfig } from '../../../src/core/io/config/cluster-config.ts';
+import { readConfigFile } from '../../../src/core/io/config/config-file.ts';
+import { encodeLinksFile, parseLinksFile } from '../../../src/core/io/config/links-file.ts';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.ts';
+import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
 
 const NODE = `# Node 1, größer
 configuration_id = 1

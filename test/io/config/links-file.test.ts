@@ -9,9 +9,9 @@ import {
   NO_LINKS,
   parseLinksFile,
   type LinksFile,
-} from '../../../src/core/io/config/links-file.js';
-import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
+} from '../../../src/core/io/config/links-file.ts';
+import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 
 const direction = fc
   .tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 9 }))

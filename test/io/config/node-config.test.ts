@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { readClusterConfig } from '../../../src/core/io/config/cluster-config.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nextNetwork, parseNetwork } from '../../../src/core/io/config/network-config.js';
-import { loadNodeConfig, type NodeConfig } from '../../../src/core/io/config/node-config.js';
-import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
-import type { PlacementFlags } from '../../../src/core/io/config/placement.js';
-import { renderClusterFile, renderNodeFile } from '../../../src/core/io/config/templates.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { readClusterConfig } from '../../../src/core/io/config/cluster-config.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nextNetwork, parseNetwork } from '../../../src/core/io/config/network-config.ts';
+import { loadNodeConfig, type NodeConfig } from '../../../src/core/io/config/node-config.ts';
+import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.ts';
+import type { PlacementFlags } from '../../../src/core/io/config/placement.ts';
+import { renderClusterFile, renderNodeFile } from '../../../src/core/io/config/templates.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
 
 let directory: string;
 let layout: ClusterLayout;

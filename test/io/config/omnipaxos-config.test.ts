@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.js';
-import type { OmniPaxosConfigOptions } from '../../../src/core/io/config/config-options.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
+import { OmniPaxosConfig } from '../../../src/core/io/config/omnipaxos-config.ts';
+import type { OmniPaxosConfigOptions } from '../../../src/core/io/config/config-options.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
 
 const FLAT = `configuration_id = 1
 pid = 2

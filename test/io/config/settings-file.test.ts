@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { readBackupConfig, readBackupFlags } from '../../../src/core/io/config/backup-config.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { readRedisConfig } from '../../../src/core/io/config/redis-config.js';
-import { replaceFile } from '../../../src/core/io/platform/replace-file.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
+import { readBackupConfig, readBackupFlags } from '../../../src/core/io/config/backup-config.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { readRedisConfig } from '../../../src/core/io/config/redis-config.ts';
+import { replaceFile } from '../../../src/core/io/platform/replace-file.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 
 function clusterWith(name: string, text: string) {
   const fileSystem = new MemoryFileSystem();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { isWildcard, parseTcpEndpoint } from '../../../src/core/base/endpoint.js';
+import { isWildcard, parseTcpEndpoint } from '../../../src/core/base/endpoint.ts';
 
 it.each(['0.0.0.0', '0x0', '0X00', '0.0x0', '00.0x0.0.0', '[::]', '[0::0]', '[::ffff:0.0.0.0]'])(
   '%s means every interface',

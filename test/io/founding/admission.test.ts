@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import {
   admitByAddress,
   isFounding,
-} from '../../../src/core/runtime/server/access/founding-admission.js';
+} from '../../../src/core/runtime/server/access/founding-admission.ts';
 
 const LISTED = ['a:1', 'b:1', 'c:1'];
 

@@ -7,9 +7,9 @@ import {
   nextStepWhileDamaged,
   nextStepWhileWithdrawn,
   whyNotReplaced,
-} from '../../../src/core/io/founding/index.js';
-import { DamageModel, DAY_MS, runMixedFaults } from '../../support/damage-model.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../src/core/io/founding/index.ts';
+import { DamageModel, DAY_MS, runMixedFaults } from '../../support/damage-model.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const LONG = { timeout: 600_000 };
 const SEEDS = Array.from({ length: sweep({ part: 200, whole: 5_000 }) }, (_, at) => `damage${at}`);

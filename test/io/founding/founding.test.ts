@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { formatEndpoint } from '../../../src/core/base/endpoint.js';
+import { formatEndpoint } from '../../../src/core/base/endpoint.ts';
 import {
   answerWithData,
   answerWithoutData,
@@ -11,10 +11,10 @@ import {
   findOwnEntry,
   keyOfToken,
   parseMemberList,
-} from '../../../src/core/io/founding/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { Model, type State } from './model.js';
+} from '../../../src/core/io/founding/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { Model, type State } from './model.ts';
 
 const LONG = { timeout: 1_800_000 };
 

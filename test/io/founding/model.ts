@@ -11,11 +11,11 @@ import {
   nextStep,
   wait,
   type Answer,
-} from '../../../src/core/io/founding/index.js';
+} from '../../../src/core/io/founding/index.ts';
 import {
   admitByAddress,
   isFounding,
-} from '../../../src/core/runtime/server/access/founding-admission.js';
+} from '../../../src/core/runtime/server/access/founding-admission.ts';
 
 interface Identity {
   readonly cluster: number;

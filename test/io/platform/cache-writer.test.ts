@@ -6,11 +6,11 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   encodeAddressesFile,
   readAddressesFile,
-} from '../../../src/core/io/config/addresses-file.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeAsyncFiles } from '../../../src/core/io/platform/node/node-async-files.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { CacheWriter } from '../../../src/core/io/platform/cache-writer.js';
+} from '../../../src/core/io/config/addresses-file.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeAsyncFiles } from '../../../src/core/io/platform/node/node-async-files.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { CacheWriter } from '../../../src/core/io/platform/cache-writer.ts';
 
 const rosterAt = (idx: number) => ({ idx, lastPid: 3, nodes: [] });
 const failureEvent = 'addresses-not-saved';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { readCpuQuota } from '../../../src/core/io/platform/linux/control-group.js';
+import { readCpuQuota } from '../../../src/core/io/platform/linux/control-group.ts';
 
 it.each<[groups: string, files: Record<string, string>, cpuCount: number]>([
   ['0::/a/b\n', { '/a/b/cpu.max': 'max 100000\n', '/a/cpu.max': '20000 100000\n' }, 0.2],

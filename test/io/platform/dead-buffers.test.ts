@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 
-import { DeadBuffers, noteTraffic } from '../../../src/core/io/platform/memory/dead-buffers.js';
+import { DeadBuffers, noteTraffic } from '../../../src/core/io/platform/memory/dead-buffers.ts';
 
 const MiB = 2 ** 20;
 

@@ -10,20 +10,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { linuxDirectoryGuard } from '../../../src/core/io/platform/linux/directory-guard.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { NamedDirectoryGuard } from '../../../src/core/io/platform/portable/directory-guard.js';
-import { listGuardFiles } from '../../../src/core/io/platform/portable/guard-socket.js';
-import { GUARD_FILE } from '../../../src/core/io/platform/ports/index.js';
-import { PersistentStorage } from '../../../src/core/io/storage/index.js';
+import { linuxDirectoryGuard } from '../../../src/core/io/platform/linux/directory-guard.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { NamedDirectoryGuard } from '../../../src/core/io/platform/portable/directory-guard.ts';
+import { listGuardFiles } from '../../../src/core/io/platform/portable/guard-socket.ts';
+import { GUARD_FILE } from '../../../src/core/io/platform/ports/index.ts';
+import { PersistentStorage } from '../../../src/core/io/storage/index.ts';
 import {
   fightForGuard,
   IN_OTHER_NETWORK,
   spawnRival,
   type GuardAdapter,
-} from '../../support/guard-fight.js';
-import { CountingRandom } from '../../support/storage-bench.js';
+} from '../../support/guard-fight.ts';
+import { CountingRandom } from '../../support/storage-bench.ts';
 
 const BUSY = { code: 'OMNIKV_DATA_IN_USE', exit: 73 };
 const [unshare = '', ...options] = IN_OTHER_NETWORK;

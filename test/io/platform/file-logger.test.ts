@@ -18,7 +18,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { FileLogger } from '../../../src/core/io/platform/node/file-logger.js';
+import { FileLogger } from '../../../src/core/io/platform/node/file-logger.ts';
 
 let directory = '';
 

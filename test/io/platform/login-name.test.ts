@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { loginName } from '../../../src/core/io/platform/login-name.js';
+import { loginName } from '../../../src/core/io/platform/login-name.ts';
 
 const USERS = 'root:x:0:0::/root:/bin/sh\nbob:x:1002:1002::/home/bob:/bin/sh\n';
 

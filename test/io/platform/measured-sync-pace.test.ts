@@ -6,8 +6,8 @@ import {
   LOOP_SYNC_LIMIT_MS,
   QUICK_SYNC_LEAD,
   SYNCS_BETWEEN_TRIALS,
-} from '../../../src/core/base/limits.js';
-import { MeasuredSyncPace } from '../../../src/core/io/platform/node/measured-sync-pace.js';
+} from '../../../src/core/base/limits.ts';
+import { MeasuredSyncPace } from '../../../src/core/io/platform/node/measured-sync-pace.ts';
 
 class Disk {
   nowMs = 0;

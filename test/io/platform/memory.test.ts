@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
-import { readMemoryLimit } from '../../../src/core/io/platform/linux/control-group.js';
-import { warnOfLittleMemory } from '../../../src/core/io/platform/memory/memory-limits.js';
-import { flagsFor, MALLOC_ENVIRONMENT } from '../../../src/core/io/platform/memory/start-flags.js';
-import { ROOT } from '../../style/sources.js';
+import { readMemoryLimit } from '../../../src/core/io/platform/linux/control-group.ts';
+import { warnOfLittleMemory } from '../../../src/core/io/platform/memory/memory-limits.ts';
+import { flagsFor, MALLOC_ENVIRONMENT } from '../../../src/core/io/platform/memory/start-flags.ts';
+import { ROOT } from '../../style/sources.ts';
 
 it.each<[string, Record<string, string>, number]>([
   ['0::/a/b', { 'a/b/memory.max': 'max', 'a/memory.max': '700\n' }, 700],

@@ -9,8 +9,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   freeBytesOf,
   nodeFileSystem as fileSystem,
-} from '../../../src/core/io/platform/node/node-file-system.js';
-import { writeFully, writeFullySync } from '../../../src/core/io/platform/node/write-fully.js';
+} from '../../../src/core/io/platform/node/node-file-system.ts';
+import { writeFully, writeFullySync } from '../../../src/core/io/platform/node/write-fully.ts';
 
 let directory: string;
 

@@ -12,12 +12,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { packagePath } from '../../../src/core/base/package-path.js';
-import { systemError } from '../../../src/core/base/system-error.js';
-import { OLDEST_NODE } from '../../../src/core/io/platform/node/node-version.js';
-import { firstNodeOf } from '../../../src/core/io/platform/programs/find-node.js';
-import { EXEC_PROGRAM } from '../../../src/core/io/platform/programs/own-programs.js';
-import { findPackageLink } from '../../../src/core/io/platform/programs/package-link.js';
+import { packagePath } from '../../../src/core/base/package-path.ts';
+import { systemError } from '../../../src/core/base/system-error.ts';
+import { OLDEST_NODE } from '../../../src/core/io/platform/node/node-version.ts';
+import { firstNodeOf } from '../../../src/core/io/platform/programs/find-node.ts';
+import { EXEC_PROGRAM } from '../../../src/core/io/platform/programs/own-programs.ts';
+import { findPackageLink } from '../../../src/core/io/platform/programs/package-link.ts';
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-programs-')));
 const at = (path: string) => join(directory, path);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { PagePool } from '../../../src/core/io/platform/memory/page-pool.js';
+import { PagePool } from '../../../src/core/io/platform/memory/page-pool.ts';
 
 /** Counts the collections while the heap has each of these sizes for three seconds. */
 function countCollections(sizesMiB: readonly number[], isShort: boolean): number {

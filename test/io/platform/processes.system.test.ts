@@ -8,10 +8,10 @@ import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { IS_LINUX } from '../../../scripts/support/processes.js';
-import { linuxProcesses, parseProcessStat } from '../../../src/core/io/platform/linux/processes.js';
-import { parseRows, PortableProcesses } from '../../../src/core/io/platform/portable/processes.js';
-import type { ProcessIdentity } from '../../../src/core/io/platform/ports/processes.js';
-import { until } from '../../support/until.js';
+import { linuxProcesses, parseProcessStat } from '../../../src/core/io/platform/linux/processes.ts';
+import { parseRows, PortableProcesses } from '../../../src/core/io/platform/portable/processes.ts';
+import type { ProcessIdentity } from '../../../src/core/io/platform/ports/processes.ts';
+import { until } from '../../support/until.ts';
 
 const children: ChildProcess[] = [];
 

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { replaceFileAsync } from '../../../src/core/io/platform/node/node-async-files.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { replaceFile } from '../../../src/core/io/platform/replace-file.js';
-import { crashStates, worstCase } from '../../support/crash-states.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
+import { replaceFileAsync } from '../../../src/core/io/platform/node/node-async-files.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { replaceFile } from '../../../src/core/io/platform/replace-file.ts';
+import { crashStates, worstCase } from '../../support/crash-states.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 
 const [OLD, NEW] = ['old'.repeat(300), 'new'.repeat(300)];
 

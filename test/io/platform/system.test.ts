@@ -1,7 +1,7 @@
 /** How each system opens a browser. */
 
 import { expect, it } from 'vitest';
-import { browserOpeners } from '../../../src/core/io/platform/system.js';
+import { browserOpeners } from '../../../src/core/io/platform/system.ts';
 
 it("a browser is opened with the system's opener, and only if there is a display", () => {
   expect(browserOpeners({}, 'darwin')).toEqual(['open']);

@@ -3,17 +3,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { CertifiedIdentity } from '../../../src/core/base/identity.js';
-import { pskNameOf } from '../../../src/core/io/certificates/index.js';
-import { AuditLog } from '../../../src/core/io/platform/audit-log.js';
+import type { CertifiedIdentity } from '../../../src/core/base/identity.ts';
+import { pskNameOf } from '../../../src/core/io/certificates/index.ts';
+import { AuditLog } from '../../../src/core/io/platform/audit-log.ts';
 import {
   offerByCertificate,
   offerByKey,
   PORT_SERVICES,
   withToken,
   type ServiceRow,
-} from '../../../src/core/io/port-services/index.js';
-import { PORT_MESSAGES } from '../../fuzz/port-services.js';
+} from '../../../src/core/io/port-services/index.ts';
+import { PORT_MESSAGES } from '../../fuzz/port-services.ts';
 
 const KEY = new Uint8Array(32);
 const CLUSTER = { clusterId: 'a'.repeat(32), serial: 0 };

@@ -2,11 +2,11 @@
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 
-import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
-import { until } from '../../support/until.js';
-import { writeSnapshot } from '../../support/write-snapshot.js';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
+import { until } from '../../support/until.ts';
+import { writeSnapshot } from '../../support/write-snapshot.ts';
 
 let bench: StorageBench;
 let log: PersistentStorage<Uint8Array>;

@@ -1,13 +1,13 @@
 /** D50: a running log knows its files by their identity and contents, and not by their names. */
 
 import { describe, expect, it } from 'vitest';
-import { MARK_DELAY_MS } from '../../../src/core/base/limits.js';
-import { readTailNote } from '../../../src/core/io/storage/directory/tail-note.js';
-import { verifyLog } from '../../../src/core/io/storage/inspection.js';
-import { crashStates } from '../../support/crash-states.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
-import { sweep } from '../../support/sweep.js';
-import { writeSnapshot } from '../../support/write-snapshot.js';
+import { MARK_DELAY_MS } from '../../../src/core/base/limits.ts';
+import { readTailNote } from '../../../src/core/io/storage/directory/tail-note.ts';
+import { verifyLog } from '../../../src/core/io/storage/inspection.ts';
+import { crashStates } from '../../support/crash-states.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
+import { sweep } from '../../support/sweep.ts';
+import { writeSnapshot } from '../../support/write-snapshot.ts';
 import {
   ACCIDENTS,
   OPTIONAL_TARGETS,
@@ -15,8 +15,8 @@ import {
   runStory,
   TARGETS,
   type Story,
-} from './changed-files.js';
-import { settle } from './deleted-files.js';
+} from './changed-files.ts';
+import { settle } from './deleted-files.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 3, whole: 30 }) }, (_, seed) => seed);
 const CORRUPT = { code: 'OMNIKV_CORRUPT_DATA' };

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { setImmediate as yieldLoop } from 'node:timers/promises';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
-import type { FileHandle, FileStatus } from '../../../src/core/io/platform/ports/index.js';
-import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { changeAt, readKeptEntries } from '../../support/kept-run.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
-import { readSnapshot, snapshotChunks, writeSnapshot } from '../../support/write-snapshot.js';
-import { settle } from './deleted-files.js';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
+import type { FileHandle, FileStatus } from '../../../src/core/io/platform/ports/index.ts';
+import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { changeAt, readKeptEntries } from '../../support/kept-run.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
+import { readSnapshot, snapshotChunks, writeSnapshot } from '../../support/write-snapshot.ts';
+import { settle } from './deleted-files.ts';
 
 type Log = Awaited<ReturnType<StorageBench['open']>>;
 /** The contents of a file or folder by path. A folder has no bytes, and precedes its files. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { ClockFile, type ClockAnchor } from '../../../src/core/io/storage/directory/clock-file.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { ClockFile, type ClockAnchor } from '../../../src/core/io/storage/directory/clock-file.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 
 const anchorAt = (logMs: number): ClockAnchor => ({
   reading: { ballot: { configurationId: 1, n: 2, priority: 0, pid: 3 }, logMs },

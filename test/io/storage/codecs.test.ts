@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { MAX_RECORD_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_RECORD_BYTES } from '../../../src/core/base/limits.ts';
 import {
   batchBodyBytes,
   entryAt,
@@ -11,32 +11,32 @@ import {
   skipEntries,
   writeBatchBody,
   type EncodedOperation,
-} from '../../../src/core/io/storage/format/batch-codec.js';
-import { bytesCodec, jsonCodec } from '../../../src/core/io/storage/format/entry-codec.js';
+} from '../../../src/core/io/storage/format/batch-codec.ts';
+import { bytesCodec, jsonCodec } from '../../../src/core/io/storage/format/entry-codec.ts';
 import {
   decodeIdentity,
   encodeIdentity,
   normalizeClusterId,
   recordSeed,
-} from '../../../src/core/io/storage/format/identity.js';
+} from '../../../src/core/io/storage/format/identity.ts';
 import {
   readU64,
   writeU16,
   writeU32,
   writeU64,
-} from '../../../src/core/io/storage/format/little-endian.js';
+} from '../../../src/core/io/storage/format/little-endian.ts';
 import {
   readRecordHeader,
   RECORD_HEADER_BYTES,
   writeRecordHeader,
-} from '../../../src/core/io/storage/format/record.js';
+} from '../../../src/core/io/storage/format/record.ts';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
   parseSegmentFileName,
   segmentFileName,
-} from '../../../src/core/io/storage/format/segment-header.js';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
+} from '../../../src/core/io/storage/format/segment-header.ts';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
 
 const IDENTITY = {
   clusterId: '00112233445566778899aabbccddeeff',

@@ -2,15 +2,15 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { MAX_UNDECIDED_BYTES } from '../../../src/core/base/limits.js';
-import { storageContract } from '../../../src/core/entry-points/testing/storage/storage-contract.js';
-import { jsonCodec, MemoryStorage, PersistentStorage } from '../../../src/core/io/storage/index.js';
+import { MAX_UNDECIDED_BYTES } from '../../../src/core/base/limits.ts';
+import { storageContract } from '../../../src/core/entry-points/testing/storage/storage-contract.ts';
+import { jsonCodec, MemoryStorage, PersistentStorage } from '../../../src/core/io/storage/index.ts';
 import type {
   Storage,
   StorageBatch,
-} from '../../../src/core/logic/omnipaxos/model/storage-port.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
-import { writeSnapshot } from '../../support/write-snapshot.js';
+} from '../../../src/core/logic/omnipaxos/model/storage-port.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
+import { writeSnapshot } from '../../support/write-snapshot.ts';
 
 interface KeyValue {
   readonly key: string;

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { membershipOf } from '../../../src/core/base/membership.js';
+import { membershipOf } from '../../../src/core/base/membership.ts';
 import {
   createDataDirectory,
   createJoiningDirectory,
@@ -11,8 +11,8 @@ import {
   PersistentStorageConfig,
   readIdentity,
   readMembershipFile,
-} from '../../../src/core/io/storage/index.js';
-import { CLUSTER_ID, CountingRandom, entry, StorageBench } from '../../support/storage-bench.js';
+} from '../../../src/core/io/storage/index.ts';
+import { CLUSTER_ID, CountingRandom, entry, StorageBench } from '../../support/storage-bench.ts';
 
 const random = new CountingRandom();
 const identity = { clusterId: CLUSTER_ID, pid: 2 };

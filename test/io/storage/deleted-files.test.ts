@@ -1,10 +1,10 @@
 /** D50: a running log writes its deleted files again. */
 
 import { describe, expect, it, vi } from 'vitest';
-import { verifyLog } from '../../../src/core/io/storage/inspection.js';
-import { crashStates } from '../../support/crash-states.js';
-import { StorageBench } from '../../support/storage-bench.js';
-import { ended, writeSnapshot } from '../../support/write-snapshot.js';
+import { verifyLog } from '../../../src/core/io/storage/inspection.ts';
+import { crashStates } from '../../support/crash-states.ts';
+import { StorageBench } from '../../support/storage-bench.ts';
+import { ended, writeSnapshot } from '../../support/write-snapshot.ts';
 import {
   assertWhole,
   checkPowerCuts,
@@ -12,7 +12,7 @@ import {
   CHOICES,
   settle,
   watchedLog,
-} from './deleted-files.js';
+} from './deleted-files.ts';
 
 const ALL = CHOICES['both directories'];
 const LAST = CHOICES['the last segment'];

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { setImmediate as yieldLoop } from 'node:timers/promises';
-import { crashStates } from '../../support/crash-states.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
-import { readSnapshot, snapshotChunks, writeSnapshot } from '../../support/write-snapshot.js';
+import { crashStates } from '../../support/crash-states.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
+import { readSnapshot, snapshotChunks, writeSnapshot } from '../../support/write-snapshot.ts';
 
 const BALLOT = { configurationId: 1, n: 3, priority: 0, pid: 2 };
 export type Choice = (paths: string[]) => string[];

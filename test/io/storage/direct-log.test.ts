@@ -9,12 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import { PersistentStorage } from '../../../src/core/entry-points/library/library.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { bytesCodec } from '../../../src/core/io/storage/index.js';
-import { until } from '../../support/until.js';
-import { readSnapshot, writeSnapshot } from '../../support/write-snapshot.js';
-import { sweep } from '../../support/sweep.js';
+import { PersistentStorage } from '../../../src/core/entry-points/library/library.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { bytesCodec } from '../../../src/core/io/storage/index.ts';
+import { until } from '../../support/until.ts';
+import { readSnapshot, writeSnapshot } from '../../support/write-snapshot.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-log-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

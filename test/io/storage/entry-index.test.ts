@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { EntryIndex } from '../../../src/core/io/storage/log/entry-index.js';
+import { EntryIndex } from '../../../src/core/io/storage/log/entry-index.ts';
 
 it.each([0, 2 ** 31, 2 ** 32, 2 ** 45])(
   'finds the record of every entry after %d appends without a restart',

@@ -5,9 +5,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import type { Call } from '../../support/disk-faults.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import type { Call } from '../../support/disk-faults.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
 
 type Log = PersistentStorage<Uint8Array>;
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import { KeptRun, numbers } from '../../support/kept-run.js';
+import { KeptRun, numbers } from '../../support/kept-run.ts';
 
 export const DAY_MS = 86_400_000;
 

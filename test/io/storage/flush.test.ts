@@ -5,15 +5,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MARK_DELAY_MS } from '../../../src/core/base/limits.js';
-import type { FlushOutcome } from '../../../src/core/logic/omnipaxos/model/storage-port.js';
+import { MARK_DELAY_MS } from '../../../src/core/base/limits.ts';
+import type { FlushOutcome } from '../../../src/core/logic/omnipaxos/model/storage-port.ts';
 import {
   inspectLog,
   type InspectedItem,
   type PersistentStorage,
-} from '../../../src/core/io/storage/index.js';
-import type { Change } from '../../support/memory-tree.js';
-import { entry, StorageBench, texts, type BenchOptions } from '../../support/storage-bench.js';
+} from '../../../src/core/io/storage/index.ts';
+import type { Change } from '../../support/memory-tree.ts';
+import { entry, StorageBench, texts, type BenchOptions } from '../../support/storage-bench.ts';
 
 type Log = PersistentStorage<Uint8Array>;
 

@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_PID } from '../../../src/core/base/limits.js';
+import { MAX_PID } from '../../../src/core/base/limits.ts';
 import {
   batchBodyBytes,
   isOperationWritable,
@@ -14,8 +14,8 @@ import {
   stateDraft,
   writeBatchBody,
   type EncodedOperation,
-} from '../../../src/core/io/storage/format/batch-codec.js';
-import { writeU16, writeU32, writeU64 } from '../../../src/core/io/storage/format/little-endian.js';
+} from '../../../src/core/io/storage/format/batch-codec.ts';
+import { writeU16, writeU32, writeU64 } from '../../../src/core/io/storage/format/little-endian.ts';
 import {
   isBodyIntact,
   markDraft,
@@ -26,14 +26,14 @@ import {
   recordBytes,
   writeRecord,
   writeRecordHeader,
-} from '../../../src/core/io/storage/format/record.js';
+} from '../../../src/core/io/storage/format/record.ts';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
   parseSegmentFileName,
   segmentFileName,
-} from '../../../src/core/io/storage/format/segment-header.js';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
+} from '../../../src/core/io/storage/format/segment-header.ts';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
 
 const BALLOT = { configurationId: 1, n: 2, priority: 3, pid: 4 };
 const HEAD = { nextLsn: 1, prevHeaderCrc: 0, syncedLsn: 0 };

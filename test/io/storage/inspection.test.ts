@@ -5,9 +5,9 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { inspectLog, verifyLog } from '../../../src/core/io/storage/index.js';
-import { segmentFileName } from '../../../src/core/io/storage/format/segment-header.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
+import { inspectLog, verifyLog } from '../../../src/core/io/storage/index.ts';
+import { segmentFileName } from '../../../src/core/io/storage/format/segment-header.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
 
 const ballot = { configurationId: 1, n: 4, priority: 0, pid: 1 };
 const FIRST = `/data/log/${segmentFileName(1, 0)}`;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { KeptRun, numbers } from '../../support/kept-run.js';
-import { KEPT_STORIES } from './kept-stories.js';
+import { KeptRun, numbers } from '../../support/kept-run.ts';
+import { KEPT_STORIES } from './kept-stories.ts';
 
 async function compacted(options?: Parameters<typeof KeptRun.open>[0]): Promise<KeptRun> {
   const run = await KeptRun.open(options);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import { KeptRun, numbers } from '../../support/kept-run.js';
+import { KeptRun, numbers } from '../../support/kept-run.ts';
 
 async function keptFor(indices: [number, number], keptLogBytes: number): Promise<string[]> {
   const run = await KeptRun.open({ keptLogBytes });

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { cleanDirectory } from '../../../src/core/io/storage/directory/data-directory.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { cleanDirectory } from '../../../src/core/io/storage/directory/data-directory.ts';
 
 it('a node calls none of the files unknown that omnikv keeps in its data directory', () => {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-known-files-'));

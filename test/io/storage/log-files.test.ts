@@ -5,10 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { DirectFiles, LogFile } from '../../../src/core/io/platform/ports/index.js';
-import { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { BufferedLogFile } from '../../../src/core/io/storage/log/buffered-log-file.js';
-import { entry, StorageBench, texts, type BenchOptions } from '../../support/storage-bench.js';
+import type { DirectFiles, LogFile } from '../../../src/core/io/platform/ports/index.ts';
+import { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { BufferedLogFile } from '../../../src/core/io/storage/log/buffered-log-file.ts';
+import { entry, StorageBench, texts, type BenchOptions } from '../../support/storage-bench.ts';
 
 /**
  * Direct files on a bench's disk, on which each write is durable when it completes. Counts the

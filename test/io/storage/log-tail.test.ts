@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LogTail, type RecordBlock } from '../../../src/core/io/storage/log/log-tail.js';
+import { LogTail, type RecordBlock } from '../../../src/core/io/storage/log/log-tail.ts';
 
 const PENDING = { kind: 'pending', encoded: [] } as const;
 /** The memory that a block costs in addition to its bytes. */

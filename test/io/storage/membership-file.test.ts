@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import type { FlexibleQuorum } from '../../../src/core/base/membership.js';
-import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import { adoptMembershipFile } from '../../../src/core/io/storage/index.js';
-import { DATA_PATH, StorageBench } from '../../support/storage-bench.js';
+import type { FlexibleQuorum } from '../../../src/core/base/membership.ts';
+import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { adoptMembershipFile } from '../../../src/core/io/storage/index.ts';
+import { DATA_PATH, StorageBench } from '../../support/storage-bench.ts';
 
 const FILE = `${DATA_PATH}/members.json`;
 

@@ -5,11 +5,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { StorageOperation } from '../../../src/core/logic/omnipaxos/model/storage-port.js';
-import { MemoryStorage, type PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
-import { writeSnapshot } from '../../support/write-snapshot.js';
-import { sweep } from '../../support/sweep.js';
+import type { StorageOperation } from '../../../src/core/logic/omnipaxos/model/storage-port.ts';
+import { MemoryStorage, type PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
+import { writeSnapshot } from '../../support/write-snapshot.ts';
+import { sweep } from '../../support/sweep.ts';
 
 type Step =
   | {

@@ -1,11 +1,11 @@
 /** D3: a log is created inside a directory that cannot be replaced, such as a mount point. */
 
 import { expect, it } from 'vitest';
-import { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { crashStates } from '../../support/crash-states.js';
-import type { MemoryFileSystem } from '../../support/memory-file-system.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
-import { sweep } from '../../support/sweep.js';
+import { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { crashStates } from '../../support/crash-states.ts';
+import type { MemoryFileSystem } from '../../support/memory-file-system.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const FOUND = '/data/lost+found';
 

@@ -5,9 +5,9 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { OmniPaxosConfig, type OmniPaxos } from '../../../src/core/index.js';
-import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
+import { OmniPaxosConfig, type OmniPaxos } from '../../../src/core/index.ts';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
 
 const PIDS = [1, 2, 3];
 /** Four entries fill a segment. */

@@ -10,7 +10,7 @@ import {
   RECOVERY_TABLE,
   type RecoveryCase,
   type RecoveryDecision,
-} from '../../../src/core/io/storage/recovery/recovery-table.js';
+} from '../../../src/core/io/storage/recovery/recovery-table.ts';
 
 type Record = Pick<RecoveryCase, 'header' | 'body' | 'order'>;
 

@@ -5,23 +5,23 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { verifyLog } from '../../../src/core/io/storage/index.js';
-import { recordSeed } from '../../../src/core/io/storage/format/identity.js';
-import { readU32, writeU16, writeU32 } from '../../../src/core/io/storage/format/little-endian.js';
+import { verifyLog } from '../../../src/core/io/storage/index.ts';
+import { recordSeed } from '../../../src/core/io/storage/format/identity.ts';
+import { readU32, writeU16, writeU32 } from '../../../src/core/io/storage/format/little-endian.ts';
 import {
   readRecordHeader,
   RECORD_TYPES,
   writeRecordHeader,
   type RecordHeader,
   type StoredRecordHeader,
-} from '../../../src/core/io/storage/format/record.js';
+} from '../../../src/core/io/storage/format/record.ts';
 import {
   parseSegmentFileName,
   segmentFileName,
   SEGMENT_HEADER_BYTES,
-} from '../../../src/core/io/storage/format/segment-header.js';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
+} from '../../../src/core/io/storage/format/segment-header.ts';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
 
 const FIRST = `/data/log/${segmentFileName(1, 0)}`;
 

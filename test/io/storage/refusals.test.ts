@@ -2,11 +2,11 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { MARK_DELAY_MS } from '../../../src/core/base/limits.js';
-import { stateDraft } from '../../../src/core/io/storage/format/batch-codec.js';
-import { recordSeed } from '../../../src/core/io/storage/format/identity.js';
-import { LogReplay, isSameState } from '../../../src/core/io/storage/recovery/log-replay.js';
-import { scanSegment } from '../../../src/core/io/storage/recovery/log-scan.js';
+import { MARK_DELAY_MS } from '../../../src/core/base/limits.ts';
+import { stateDraft } from '../../../src/core/io/storage/format/batch-codec.ts';
+import { recordSeed } from '../../../src/core/io/storage/format/identity.ts';
+import { LogReplay, isSameState } from '../../../src/core/io/storage/recovery/log-replay.ts';
+import { scanSegment } from '../../../src/core/io/storage/recovery/log-scan.ts';
 import {
   markDraft,
   readRecordHeader,
@@ -16,15 +16,15 @@ import {
   type RecordDraft,
   type RecordHeader,
   type StoredRecordHeader,
-} from '../../../src/core/io/storage/format/record.js';
+} from '../../../src/core/io/storage/format/record.ts';
 import {
   parseSegmentFileName,
   segmentFileName,
   SEGMENT_HEADER_BYTES,
-} from '../../../src/core/io/storage/format/segment-header.js';
-import { EMPTY_STATE } from '../../../src/core/io/storage/format/stored-state.js';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
+} from '../../../src/core/io/storage/format/segment-header.ts';
+import { EMPTY_STATE } from '../../../src/core/io/storage/format/stored-state.ts';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
 
 const FIRST = `/data/log/${segmentFileName(1, 0)}`;
 

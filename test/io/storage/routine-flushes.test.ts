@@ -1,15 +1,15 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { FlushRecord, type RecordRow } from '../../../src/core/io/storage/kept/flush-record.js';
+import { FlushRecord, type RecordRow } from '../../../src/core/io/storage/kept/flush-record.ts';
 import {
   planUndoFiles,
   type UndoFileSizes,
-} from '../../../src/core/io/storage/kept/plan-undo-files.js';
-import { omittedIdxOf } from '../../../src/core/logic/wire/kept-flushes.js';
-import { readRoot } from '../../style/sources.js';
-import { changeAt } from '../../support/kept-run.js';
-import { flushed } from './flush-stories.js';
+} from '../../../src/core/io/storage/kept/plan-undo-files.ts';
+import { omittedIdxOf } from '../../../src/core/logic/wire/kept-flushes.ts';
+import { readRoot } from '../../style/sources.ts';
+import { changeAt } from '../../support/kept-run.ts';
+import { flushed } from './flush-stories.ts';
 
 type Flush = readonly [databases: readonly number[], sizeBytes: number];
 

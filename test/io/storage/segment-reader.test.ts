@@ -2,8 +2,8 @@
 
 import { beforeEach, expect, it, vi } from 'vitest';
 
-import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
 
 const COUNT = 4_000;
 const ENTRY_BYTES = 500;

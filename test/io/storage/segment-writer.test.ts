@@ -5,10 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { FlushOutcome } from '../../../src/core/logic/omnipaxos/model/storage-port.js';
-import type { PersistentStorage } from '../../../src/core/io/storage/index.js';
-import type { Change } from '../../support/memory-tree.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
+import type { FlushOutcome } from '../../../src/core/logic/omnipaxos/model/storage-port.ts';
+import type { PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import type { Change } from '../../support/memory-tree.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
 
 type Log = PersistentStorage<Uint8Array>;
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import {
   PersistentStorageConfig,
   resolveLogOptions,
-} from '../../../src/core/io/storage/format/persistent-storage-config.js';
+} from '../../../src/core/io/storage/format/persistent-storage-config.ts';
 
 it.each([true, 'Always', 'yes', 1, false])(
   'syncs if a JavaScript program sets sync to %j',

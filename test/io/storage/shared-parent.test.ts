@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { makeMissingDirectories } from '../../../src/core/io/storage/directory/data-directory.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { makeMissingDirectories } from '../../../src/core/io/storage/directory/data-directory.ts';
 
 it('accepts and syncs a directory that another process has just created', () => {
   const root = mkdtempSync(join(tmpdir(), 'omnikv-parent-'));

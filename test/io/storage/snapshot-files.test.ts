@@ -5,20 +5,20 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { DISK_RESERVE_SEGMENTS } from '../../../src/core/base/limits.js';
-import { verifyLog, type PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { encodeIdentity } from '../../../src/core/io/storage/format/identity.js';
-import { writeU32 } from '../../../src/core/io/storage/format/little-endian.js';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
-import { crashStates } from '../../support/crash-states.js';
-import type { Call } from '../../support/disk-faults.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
+import { DISK_RESERVE_SEGMENTS } from '../../../src/core/base/limits.ts';
+import { verifyLog, type PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { encodeIdentity } from '../../../src/core/io/storage/format/identity.ts';
+import { writeU32 } from '../../../src/core/io/storage/format/little-endian.ts';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
+import { crashStates } from '../../support/crash-states.ts';
+import type { Call } from '../../support/disk-faults.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
 import {
   ended,
   readSnapshot,
   snapshotChunks,
   writeSnapshot,
-} from '../../support/write-snapshot.js';
+} from '../../support/write-snapshot.ts';
 
 const NAMED = '/data/snap/0000000000000003.snap';
 

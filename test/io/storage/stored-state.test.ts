@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { isSameState } from '../../../src/core/io/storage/recovery/log-replay.js';
+import { isSameState } from '../../../src/core/io/storage/recovery/log-replay.ts';
 import {
   applyOperations,
   EMPTY_STATE,
   isUsedState,
-} from '../../../src/core/io/storage/format/stored-state.js';
+} from '../../../src/core/io/storage/format/stored-state.ts';
 
 const LOG = { ...EMPTY_STATE, compactedIdx: 2, snapshotIdx: 2, decidedIdx: 3, acceptedIdx: 5 };
 

@@ -9,10 +9,10 @@ import {
   inspectLog,
   verifyLog,
   type PersistentStorage,
-} from '../../../src/core/io/storage/index.js';
-import { worstCase } from '../../support/crash-states.js';
-import { entry, StorageBench, texts } from '../../support/storage-bench.js';
-import { writeSnapshot } from '../../support/write-snapshot.js';
+} from '../../../src/core/io/storage/index.ts';
+import { worstCase } from '../../support/crash-states.ts';
+import { entry, StorageBench, texts } from '../../support/storage-bench.ts';
+import { writeSnapshot } from '../../support/write-snapshot.ts';
 
 const promise = { configurationId: 1, n: 4, priority: 0, pid: 1 };
 

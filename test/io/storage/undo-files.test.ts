@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 
-import { MAX_RECORDED_CHANGES } from '../../../src/core/base/limits.js';
-import { listDataDirectory } from '../../../src/core/io/storage/index.js';
-import { FlushRecord } from '../../../src/core/io/storage/kept/flush-record.js';
-import { readRoot } from '../../style/sources.js';
-import { changeAt, KeptRun, numbers } from '../../support/kept-run.js';
-import * as stories from './flush-stories.js';
+import { MAX_RECORDED_CHANGES } from '../../../src/core/base/limits.ts';
+import { listDataDirectory } from '../../../src/core/io/storage/index.ts';
+import { FlushRecord } from '../../../src/core/io/storage/kept/flush-record.ts';
+import { readRoot } from '../../style/sources.ts';
+import { changeAt, KeptRun, numbers } from '../../support/kept-run.ts';
+import * as stories from './flush-stories.ts';
 
 const { DAY_MS, flushed } = stories;
 const keptOf = (run: KeptRun) => run.flushes.describe().kept.map(({ index }) => index);

@@ -4,11 +4,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Host } from '../../../src/core/io/transport/check-hello.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
-import { checkHello } from '../../../src/core/io/transport/check-hello.js';
-import type { Hello } from '../../../src/core/logic/wire/index.js';
-import { CLUSTER, hello, OTHER_CLUSTER } from './fixtures.js';
+import type { Host } from '../../../src/core/io/transport/check-hello.ts';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.ts';
+import { checkHello } from '../../../src/core/io/transport/check-hello.ts';
+import type { Hello } from '../../../src/core/logic/wire/index.ts';
+import { CLUSTER, hello, OTHER_CLUSTER } from './fixtures.ts';
 
 const host: Host = {
   pid: 1,

@@ -7,20 +7,20 @@ import { createServer } from 'node:net';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import type { OmnikvError } from '../../../src/core/base/errors.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { ClientConnection } from '../../../src/core/io/transport/client-connection.js';
-import type { NodeHello } from '../../../src/core/logic/wire/connection-handlers.js';
-import type { ServerReply } from '../../../src/core/logic/wire/index.js';
+import type { OmnikvError } from '../../../src/core/base/errors.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { ClientConnection } from '../../../src/core/io/transport/client-connection.ts';
+import type { NodeHello } from '../../../src/core/logic/wire/connection-handlers.ts';
+import type { ServerReply } from '../../../src/core/logic/wire/index.ts';
 import {
   encodeHelloReply,
   FRAME_KIND,
   PROTOCOL_VERSIONS,
-} from '../../../src/core/logic/wire/index.js';
-import { forge } from '../../logic/wire/frames.js';
-import { until } from '../../support/until.js';
-import { CLUSTER, OTHER_CLUSTER, World } from './fixtures.js';
-import { unixEndpoint } from '../../../src/core/base/endpoint.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { forge } from '../../logic/wire/frames.ts';
+import { until } from '../../support/until.ts';
+import { CLUSTER, OTHER_CLUSTER, World } from './fixtures.ts';
+import { unixEndpoint } from '../../../src/core/base/endpoint.ts';
 
 let world: World;
 beforeEach(() => {

@@ -5,11 +5,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../../src/core/base/limits.js';
-import { StallTimer } from '../../../src/core/io/transport/stall-timer.js';
-import { ReceiveBudget } from '../../../src/core/io/transport/receive-budget.js';
-import { UnreadAnswers } from '../../../src/core/io/transport/unread-answers.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { MAX_RECEIVING_BYTES, MAX_UNREAD_ANSWER_BYTES } from '../../../src/core/base/limits.ts';
+import { StallTimer } from '../../../src/core/io/transport/stall-timer.ts';
+import { ReceiveBudget } from '../../../src/core/io/transport/receive-budget.ts';
+import { UnreadAnswers } from '../../../src/core/io/transport/unread-answers.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const MiB = 1024 * 1024;
 

@@ -8,8 +8,8 @@ import {
   MAX_PENDING_HANDSHAKES,
   MIN_OPEN_FILES,
   RESERVED_FILES,
-} from '../../../src/core/base/limits.js';
-import { connectionLimits } from '../../../src/core/io/transport/connection-limits.js';
+} from '../../../src/core/base/limits.ts';
+import { connectionLimits } from '../../../src/core/io/transport/connection-limits.ts';
 
 describe('the limits of connections', () => {
   it("R9: reserve descriptors for the node's own files, and give clients most of the rest", async () => {

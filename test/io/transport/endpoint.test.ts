@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { parseClusterUrl } from '../../../src/core/base/cluster-url.js';
-import { formatEndpoint, parseEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.js';
+import { parseClusterUrl } from '../../../src/core/base/cluster-url.ts';
+import { formatEndpoint, parseEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.ts';
 
 describe('an endpoint', () => {
   it.each([

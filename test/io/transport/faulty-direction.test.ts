@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_PEER_SEND_BUFFER_BYTES } from '../../../src/core/base/limits.js';
-import { FaultyDirection } from '../../../src/core/io/transport/faulty-direction.js';
-import { CUT, NO_FAULT, type LinkFault } from '../../../src/core/logic/wire/link-fault.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { MAX_PEER_SEND_BUFFER_BYTES } from '../../../src/core/base/limits.ts';
+import { FaultyDirection } from '../../../src/core/io/transport/faulty-direction.ts';
+import { CUT, NO_FAULT, type LinkFault } from '../../../src/core/logic/wire/link-fault.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 class Bench {
   readonly scheduler = new ManualScheduler();

@@ -8,24 +8,24 @@ import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { membershipOf, type Membership } from '../../../src/core/base/membership.js';
-import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
-import { nodeRandom } from '../../../src/core/io/platform/node/node-random.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import type { Logger, Scheduler } from '../../../src/core/io/platform/ports/index.js';
-import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
-import type { AcceptedClient } from '../../../src/core/io/transport/accepted-client.js';
+import { membershipOf, type Membership } from '../../../src/core/base/membership.ts';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.ts';
+import { nodeRandom } from '../../../src/core/io/platform/node/node-random.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import type { Logger, Scheduler } from '../../../src/core/io/platform/ports/index.ts';
+import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.ts';
+import type { AcceptedClient } from '../../../src/core/io/transport/accepted-client.ts';
 import {
   connectionLimits,
   type ConnectionLimits,
-} from '../../../src/core/io/transport/connection-limits.js';
-import { PeerLinks } from '../../../src/core/io/transport/peer-links.js';
-import { SocketServer } from '../../../src/core/io/transport/socket-server.js';
-import type { Hello } from '../../../src/core/logic/wire/index.js';
-import { encodePeerMessage, PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.js';
-import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.js';
-import type { Credentials } from '../../../src/core/base/identity.js';
-import type { AccessGate } from '../../../src/core/io/transport/access-gate.js';
+} from '../../../src/core/io/transport/connection-limits.ts';
+import { PeerLinks } from '../../../src/core/io/transport/peer-links.ts';
+import { SocketServer } from '../../../src/core/io/transport/socket-server.ts';
+import type { Hello } from '../../../src/core/logic/wire/index.ts';
+import { encodePeerMessage, PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/index.ts';
+import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.ts';
+import type { Credentials } from '../../../src/core/base/identity.ts';
+import type { AccessGate } from '../../../src/core/io/transport/access-gate.ts';
 
 export const CLUSTER = new Uint8Array(16).fill(7);
 export const OTHER_CLUSTER = new Uint8Array(16).fill(8);

@@ -8,11 +8,11 @@ import type { Socket } from 'node:net';
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import type { CloseReason } from '../../../src/core/io/transport/close-reason.js';
-import { FrameSocket } from '../../../src/core/io/transport/frame-socket.js';
-import { forge, join } from '../../logic/wire/frames.js';
-import { until } from '../../support/until.js';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import type { CloseReason } from '../../../src/core/io/transport/close-reason.ts';
+import { FrameSocket } from '../../../src/core/io/transport/frame-socket.ts';
+import { forge, join } from '../../logic/wire/frames.ts';
+import { until } from '../../support/until.ts';
 
 /** The part of a socket that `FrameSocket` uses. It records every write to the kernel. */
 class RecordedSocket extends Duplex {

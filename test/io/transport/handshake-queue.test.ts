@@ -2,9 +2,9 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 
-import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../src/core/base/limits.js';
-import { HandshakeQueue } from '../../../src/core/io/transport/port/handshake-queue.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../src/core/base/limits.ts';
+import { HandshakeQueue } from '../../../src/core/io/transport/port/handshake-queue.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 function manualQueue(limit = 256) {
   const time = new ManualScheduler();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { HostResolver, type Resolution } from '../../../src/core/io/transport/tls/host-resolver.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { HostResolver, type Resolution } from '../../../src/core/io/transport/tls/host-resolver.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 /** A resolver whose lookups end only when the test answers them. */
 function manualResolver() {

@@ -5,10 +5,10 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import type { ActiveFault } from '../../../src/core/io/transport/link-faults.js';
-import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
-import { until } from '../../support/until.js';
-import { peerFrame, World, type TestNode } from './fixtures.js';
+import type { ActiveFault } from '../../../src/core/io/transport/link-faults.ts';
+import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
+import { until } from '../../support/until.ts';
+import { peerFrame, World, type TestNode } from './fixtures.ts';
 
 let world: World;
 beforeEach(() => {

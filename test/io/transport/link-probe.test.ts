@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { LinkProbe, ProbeResponder } from '../../../src/core/io/transport/link-probe.js';
-import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/logic/wire/frame.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { LinkProbe, ProbeResponder } from '../../../src/core/io/transport/link-probe.ts';
+import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/logic/wire/frame.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const INTERVAL_MS = 300;
 

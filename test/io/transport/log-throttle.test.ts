@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { BAD_INPUT_LOG_INTERVAL_MS } from '../../../src/core/base/limits.js';
-import { LogThrottle } from '../../../src/core/io/transport/log-throttle.js';
-import { AuditLines } from '../../support/audit-lines.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { BAD_INPUT_LOG_INTERVAL_MS } from '../../../src/core/base/limits.ts';
+import { LogThrottle } from '../../../src/core/io/transport/log-throttle.ts';
+import { AuditLines } from '../../support/audit-lines.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 it('counts every suppressed warning, after a minute without a further one and at the close', () => {
   const [log, scheduler] = [new AuditLines(), new ManualScheduler()];

@@ -2,15 +2,15 @@
 
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import type { Credentials, Identity } from '../../../src/core/base/identity.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
-import { nodeScheduler as scheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { offerByCertificate, PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
-import { callNode } from '../../../src/core/io/transport/port/node-service.js';
-import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
-import { issueAll, trusting } from './tls-fixtures.js';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import type { Credentials, Identity } from '../../../src/core/base/identity.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.ts';
+import { nodeScheduler as scheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { offerByCertificate, PORT_SERVICES } from '../../../src/core/io/port-services/index.ts';
+import { callNode } from '../../../src/core/io/transport/port/node-service.ts';
+import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.ts';
+import { issueAll, trusting } from './tls-fixtures.ts';
 
 const node = (digit: string): Identity => ({
   clusterId: digit.repeat(32),

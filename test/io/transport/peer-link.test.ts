@@ -5,15 +5,15 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { RECONNECT_BACKOFF_MAX_MS, STABLE_LINK_MS } from '../../../src/core/base/limits.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
-import { LogThrottle } from '../../../src/core/io/transport/log-throttle.js';
-import { PeerLink } from '../../../src/core/io/transport/peer-link.js';
-import { until } from '../../support/until.js';
-import type { LogLine } from './fixtures.js';
-import { hello, memoryLogger, THREE, World } from './fixtures.js';
-import { unixEndpoint } from '../../../src/core/base/endpoint.js';
+import { RECONNECT_BACKOFF_MAX_MS, STABLE_LINK_MS } from '../../../src/core/base/limits.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.ts';
+import { LogThrottle } from '../../../src/core/io/transport/log-throttle.ts';
+import { PeerLink } from '../../../src/core/io/transport/peer-link.ts';
+import { until } from '../../support/until.ts';
+import type { LogLine } from './fixtures.ts';
+import { hello, memoryLogger, THREE, World } from './fixtures.ts';
+import { unixEndpoint } from '../../../src/core/base/endpoint.ts';
 
 const HANDSHAKE_MS = 2_000;
 

@@ -8,20 +8,20 @@ import { symlinkSync } from 'node:fs';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { membershipOf } from '../../../src/core/base/membership.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
+import { membershipOf } from '../../../src/core/base/membership.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.ts';
 import {
   decodePeerMessage,
   encodeHello,
   encodeHelloReply,
   peekPeerSender,
-} from '../../../src/core/logic/wire/index.js';
-import { forge, join, valueOf } from '../../logic/wire/frames.js';
-import { until, untilListening } from '../../support/until.js';
-import type { TestNode } from './fixtures.js';
-import { CLUSTER, hello, largePeerFrame, OTHER_CLUSTER } from './fixtures.js';
-import { peerFrame, World } from './fixtures.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { forge, join, valueOf } from '../../logic/wire/frames.ts';
+import { until, untilListening } from '../../support/until.ts';
+import type { TestNode } from './fixtures.ts';
+import { CLUSTER, hello, largePeerFrame, OTHER_CLUSTER } from './fixtures.ts';
+import { peerFrame, World } from './fixtures.ts';
 
 let world: World;
 beforeEach(() => {

@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
-import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { probeAddress } from '../../../src/core/io/transport/port/probe.js';
-import { HostResolver, type Lookup } from '../../../src/core/io/transport/tls/host-resolver.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
-import { testKeys, TlsWorld } from './tls-fixtures.js';
+import { freePorts } from '../../../bench/ports.ts';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { probeAddress } from '../../../src/core/io/transport/port/probe.ts';
+import { HostResolver, type Lookup } from '../../../src/core/io/transport/tls/host-resolver.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
+import { testKeys, TlsWorld } from './tls-fixtures.ts';
 
 /** Probes a live node by its name. No packet arrives while `pass` moves the virtual time. */
 async function probeWhile(lookupMs: number, pass: (scheduler: ManualScheduler) => void) {

@@ -5,24 +5,24 @@ import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 
-import type { Caller } from '../../../src/core/base/identity.js';
+import type { Caller } from '../../../src/core/base/identity.ts';
 import {
   CLIENT_READ_TIMEOUT_MS,
   MAX_RECEIVING_BYTES,
   MAX_TRANSFER_MS,
-} from '../../../src/core/base/limits.js';
-import { AcceptedClient } from '../../../src/core/io/transport/accepted-client.js';
-import { FrameSocket } from '../../../src/core/io/transport/frame-socket.js';
-import { ReceiveBudget } from '../../../src/core/io/transport/receive-budget.js';
-import { UnreadAnswers } from '../../../src/core/io/transport/unread-answers.js';
-import { RECEIPT } from '../../../src/core/logic/wire/client-receipt.js';
+} from '../../../src/core/base/limits.ts';
+import { AcceptedClient } from '../../../src/core/io/transport/accepted-client.ts';
+import { FrameSocket } from '../../../src/core/io/transport/frame-socket.ts';
+import { ReceiveBudget } from '../../../src/core/io/transport/receive-budget.ts';
+import { UnreadAnswers } from '../../../src/core/io/transport/unread-answers.ts';
+import { RECEIPT } from '../../../src/core/logic/wire/client-receipt.ts';
 import {
   encodeClientRequest,
   encodeServerReply,
   PROTOCOL_VERSIONS,
-} from '../../../src/core/logic/wire/index.js';
-import { join } from '../../logic/wire/frames.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { join } from '../../logic/wire/frames.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 /** A connection whose kernel accepts output at the given rate. Like Node, it reports only whole writes. */
 function connect(bytesPerSecond = Infinity, receiving = new ReceiveBudget()) {

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
-import { listenAt } from '../../../src/core/io/transport/socket-listener.js';
-import { until } from '../../support/until.js';
-import { World } from './fixtures.js';
+import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.ts';
+import { listenAt } from '../../../src/core/io/transport/socket-listener.ts';
+import { until } from '../../support/until.ts';
+import { World } from './fixtures.ts';
 
 let world: World;
 let path: string;

@@ -14,9 +14,9 @@ import {
   MAX_REDIS_SEND_BUFFER_BYTES,
   MAX_CLIENT_INFLIGHT_REQUESTS,
   MAX_PENDING_HANDSHAKES,
-} from '../../../src/core/base/limits.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import type { Scheduler, Timer } from '../../../src/core/io/platform/ports/index.js';
+} from '../../../src/core/base/limits.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import type { Scheduler, Timer } from '../../../src/core/io/platform/ports/index.ts';
 import {
   decodeHelloReply,
   decodeServerReplies,
@@ -25,13 +25,13 @@ import {
   FRAME_KIND,
   FrameReader,
   PROTOCOL_VERSIONS,
-} from '../../../src/core/logic/wire/index.js';
-import type { HelloReply } from '../../../src/core/logic/wire/index.js';
-import { forge, join, readAll, valueOf } from '../../logic/wire/frames.js';
-import { mutate, noise, prng } from '../../logic/wire/mutation.js';
-import { until } from '../../support/until.js';
-import type { RawConnection, TestNode } from './fixtures.js';
-import { CLUSTER, hello, OTHER_CLUSTER, peerFrame, World } from './fixtures.js';
+} from '../../../src/core/logic/wire/index.ts';
+import type { HelloReply } from '../../../src/core/logic/wire/index.ts';
+import { forge, join, readAll, valueOf } from '../../logic/wire/frames.ts';
+import { mutate, noise, prng } from '../../logic/wire/mutation.ts';
+import { until } from '../../support/until.ts';
+import type { RawConnection, TestNode } from './fixtures.ts';
+import { CLUSTER, hello, OTHER_CLUSTER, peerFrame, World } from './fixtures.ts';
 
 const HANDSHAKE_MS = 400;
 

@@ -4,25 +4,25 @@ import { once } from 'node:events';
 import { createConnection, createServer, type AddressInfo, type Socket } from 'node:net';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 
-import { hexOf } from '../../../src/core/base/bytes.js';
+import { hexOf } from '../../../src/core/base/bytes.ts';
 import {
   createAuthority,
   createKey,
   issueCertificates,
   parseCredentials,
-} from '../../../src/core/io/certificates/index.js';
-import { tcpEndpoint, type TcpEndpoint } from '../../../src/core/base/endpoint.js';
-import type { OmnikvError } from '../../../src/core/base/errors.js';
-import type { Credentials, Identity } from '../../../src/core/base/identity.js';
-import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { ClientConnection } from '../../../src/core/io/transport/client-connection.js';
-import type { Detour } from '../../../src/core/io/transport/dial-or-forward.js';
-import type { ForwarderOptions } from '../../../src/core/io/transport/port/forwarder.js';
-import type { PskService } from '../../../src/core/io/transport/port/psk-service.js';
-import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
-import type { NodeHello } from '../../../src/core/logic/wire/connection-handlers.js';
-import { CLUSTER, memoryLogger, OTHER_CLUSTER, World, type TestNode } from './fixtures.js';
+} from '../../../src/core/io/certificates/index.ts';
+import { tcpEndpoint, type TcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import type { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { Credentials, Identity } from '../../../src/core/base/identity.ts';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { ClientConnection } from '../../../src/core/io/transport/client-connection.ts';
+import type { Detour } from '../../../src/core/io/transport/dial-or-forward.ts';
+import type { ForwarderOptions } from '../../../src/core/io/transport/port/forwarder.ts';
+import type { PskService } from '../../../src/core/io/transport/port/psk-service.ts';
+import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.ts';
+import type { NodeHello } from '../../../src/core/logic/wire/connection-handlers.ts';
+import { CLUSTER, memoryLogger, OTHER_CLUSTER, World, type TestNode } from './fixtures.ts';
 
 const clusterId = hexOf(CLUSTER);
 const node = (pid: number): Identity => ({ clusterId, role: 'node', pid, serial: 0 });

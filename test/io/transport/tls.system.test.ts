@@ -1,28 +1,28 @@
 import { once } from 'node:events';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { OtherClusterError } from '../../../src/core/logic/wire/other-cluster-error.js';
-import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { nodeClock } from '../../../src/core/io/platform/node/node-clock.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
-import type { GateDecision } from '../../../src/core/io/transport/access-gate.js';
-import { dial } from '../../../src/core/io/transport/dial.js';
-import { callWithPsk } from '../../../src/core/io/transport/port/psk-call.js';
-import type { PskService } from '../../../src/core/io/transport/port/psk-service.js';
-import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.js';
-import { HostResolver } from '../../../src/core/io/transport/tls/host-resolver.js';
+import { OtherClusterError } from '../../../src/core/logic/wire/other-cluster-error.ts';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { nodeClock } from '../../../src/core/io/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.ts';
+import type { GateDecision } from '../../../src/core/io/transport/access-gate.ts';
+import { dial } from '../../../src/core/io/transport/dial.ts';
+import { callWithPsk } from '../../../src/core/io/transport/port/psk-call.ts';
+import type { PskService } from '../../../src/core/io/transport/port/psk-service.ts';
+import { TlsListener } from '../../../src/core/io/transport/port/tls-listener.ts';
+import { HostResolver } from '../../../src/core/io/transport/tls/host-resolver.ts';
 import {
   decodeHelloReply,
   encodeClientRequest,
   encodeHello,
   FrameReader,
-} from '../../../src/core/logic/wire/index.js';
-import { encodePskRequest } from '../../../src/core/logic/wire/psk-codec.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
-import { until } from '../../support/until.js';
-import { hello, largePeerFrame, memoryLogger, OTHER_CLUSTER, peerFrame } from './fixtures.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { encodePskRequest } from '../../../src/core/logic/wire/psk-codec.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
+import { until } from '../../support/until.ts';
+import { hello, largePeerFrame, memoryLogger, OTHER_CLUSTER, peerFrame } from './fixtures.ts';
 import {
   talk,
   testKeys,
@@ -31,7 +31,7 @@ import {
   WRITER,
   type Keys,
   type TlsNode,
-} from './tls-fixtures.js';
+} from './tls-fixtures.ts';
 
 /** Runs short timers, but never a timeout, so that a busy machine cannot fail a handshake. */
 const scheduler: Scheduler = {

@@ -9,14 +9,14 @@ import { join } from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { maxSocketPathBytes } from '../../../src/core/io/platform/system.js';
-import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.js';
-import { checkSocketPath } from '../../../src/core/io/transport/unix-address.js';
-import { dial } from '../../../src/core/io/transport/dial.js';
-import { listenAt } from '../../../src/core/io/transport/socket-listener.js';
-import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { hello, World } from './fixtures.js';
-import { unixEndpoint } from '../../../src/core/base/endpoint.js';
+import { maxSocketPathBytes } from '../../../src/core/io/platform/system.ts';
+import { nodeSocketFiles } from '../../../src/core/io/platform/node/socket-file.ts';
+import { checkSocketPath } from '../../../src/core/io/transport/unix-address.ts';
+import { dial } from '../../../src/core/io/transport/dial.ts';
+import { listenAt } from '../../../src/core/io/transport/socket-listener.ts';
+import { nodeScheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { hello, World } from './fixtures.ts';
+import { unixEndpoint } from '../../../src/core/base/endpoint.ts';
 
 let world: World;
 beforeEach(() => {

@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RestoredState } from '../../../src/core/tools/backup/restored-state.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { RestoredState } from '../../../src/core/tools/backup/restored-state.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   checkOffer,
   isRemoved,
   NO_ACCESS,
   type ClientOffer,
-} from '../../../src/core/logic/kv/model/access.js';
+} from '../../../src/core/logic/kv/model/access.ts';
 import {
   MAX_GRANT_PREFIX_BYTES,
   MAX_GRANT_PREFIXES,
@@ -17,16 +17,16 @@ import {
   MAX_INVITATIONS,
   MAX_ROSTER_NODES,
   MAX_USERS,
-} from '../../../src/core/logic/kv/model/format-constants.js';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { nextAccessChange } from '../../../src/core/tools/simulator/clients/access-mix.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { nextAccessChange } from '../../../src/core/tools/simulator/clients/access-mix.ts';
 import {
   decodeChunk,
   SnapshotEncoder,
   type SnapshotHead,
-} from '../../../src/core/logic/wire/snapshot-codec.js';
-import { AccessLog, EXPIRES_AT_MS } from '../../support/access-state.js';
+} from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { AccessLog, EXPIRES_AT_MS } from '../../support/access-state.ts';
 
 const SHOP: ClientOffer = { role: 'writer', name: 'shop', prefix: 'shop/' };
 const NODE = { role: 'node', replaces: undefined } as const;

@@ -5,9 +5,9 @@
 
 import { afterEach, beforeAll, expect, test, vi } from 'vitest';
 
-import { KvApplication } from '../../../src/core/logic/kv/kv-application.js';
-import { OrderedKeys } from '../../../src/core/logic/kv/table/ordered-keys.js';
-import { Rows } from '../../../src/core/logic/kv/table/rows.js';
+import { KvApplication } from '../../../src/core/logic/kv/kv-application.ts';
+import { OrderedKeys } from '../../../src/core/logic/kv/table/ordered-keys.ts';
+import { Rows } from '../../../src/core/logic/kv/table/rows.ts';
 
 const ROW_COUNT = 128 * 1_024;
 /** V8 keeps an array up to this size in its own heap. */

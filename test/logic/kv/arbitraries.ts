@@ -2,9 +2,9 @@
 
 import * as fc from 'fast-check';
 
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.js';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.ts';
 
 export const KEYS = ['a', 'ab', 'b', 'é', '\uffff', '😀', 'user/1', 'user/2'] as const;
 

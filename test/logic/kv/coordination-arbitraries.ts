@@ -2,14 +2,14 @@
 
 import * as fc from 'fast-check';
 
-import type { Condition } from '../../../src/core/logic/kv/model/condition.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
+import type { Condition } from '../../../src/core/logic/kv/model/condition.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
 import type {
   Check,
   KeyOperation,
   Operation,
   Statement,
-} from '../../../src/core/logic/kv/operations/index.js';
+} from '../../../src/core/logic/kv/operations/index.ts';
 
 const aKey = fc.constantFrom('a', 'b', 'é', 'a key that does not fit its record', '鍵');
 const aTtl = fc.integer({ min: 1, max: 60 });

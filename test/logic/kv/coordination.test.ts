@@ -3,35 +3,35 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { decodeAll } from '../../../src/core/base/codec/decoded.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { decodeAll } from '../../../src/core/base/codec/decoded.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   MAX_EXPIRED_PER_ENTRY,
   MAX_SESSION_REPLY_BYTES,
   MAX_TICKETS,
   MAX_TRANSACTION_KEYS,
-} from '../../../src/core/logic/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.js';
-import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
+import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.ts';
+import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Command, OperationReply } from '../../../src/core/logic/kv/operations/command.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Command, OperationReply } from '../../../src/core/logic/kv/operations/command.ts';
 import {
   checkOperation,
   levelOf,
   type Check,
   type Operation,
   type Statement,
-} from '../../../src/core/logic/kv/operations/index.js';
-import { operationReply } from '../../../src/core/logic/kv/operations/reply-codec.js';
-import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { SnapshotDecoder, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
-import { aCoordinationOperation } from './coordination-arbitraries.js';
-import { sweep } from '../../support/sweep.js';
-import { valueOfStored } from '../../../src/core/logic/kv/model/paged-string.js';
+} from '../../../src/core/logic/kv/operations/index.ts';
+import { operationReply } from '../../../src/core/logic/kv/operations/reply-codec.ts';
+import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.ts';
+import { SnapshotDecoder, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { aCoordinationOperation } from './coordination-arbitraries.ts';
+import { sweep } from '../../support/sweep.ts';
+import { valueOfStored } from '../../../src/core/logic/kv/model/paged-string.ts';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });

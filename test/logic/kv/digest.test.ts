@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { Digest } from '../../../src/core/logic/kv/digest.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
-import { nonceOf } from './arbitraries.js';
+import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { Digest } from '../../../src/core/logic/kv/digest.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
+import { nonceOf } from './arbitraries.ts';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });

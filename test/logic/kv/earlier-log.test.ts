@@ -6,12 +6,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import { ROOT } from '../../style/sources.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { ROOT } from '../../style/sources.ts';
 
 it.each(['0.1.0'])('the log of version %s gives the same answers and the same state', (version) => {
   const file = join(ROOT, `test/fixtures/log-${version}.txt`);

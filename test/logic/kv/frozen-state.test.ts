@@ -6,21 +6,21 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { hasEqualBytes } from '../../../src/core/base/bytes.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { FrozenState } from '../../../src/core/logic/kv/frozen-state.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
-import { SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.js';
+import { hasEqualBytes } from '../../../src/core/base/bytes.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { FrozenState } from '../../../src/core/logic/kv/frozen-state.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.ts';
 import {
   crc32OfChunk,
   decodeChunk,
   SnapshotEncoder,
   type SnapshotPart,
-} from '../../../src/core/logic/wire/snapshot-codec.js';
-import { crc32, crc32OfRange } from '../../../src/core/base/codec/checksum.js';
-import { readU32, writeU32 } from '../../../src/core/io/storage/format/little-endian.js';
-import { aCommand, nonceOf } from './arbitraries.js';
+} from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { crc32, crc32OfRange } from '../../../src/core/base/codec/checksum.ts';
+import { readU32, writeU32 } from '../../../src/core/io/storage/format/little-endian.ts';
+import { aCommand, nonceOf } from './arbitraries.ts';
 
 const CLUSTER = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };
 

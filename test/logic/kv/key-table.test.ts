@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { hashKey } from '../../../src/core/logic/kv/table/key-hash.js';
-import { KeyTable, NO_ROW } from '../../../src/core/logic/kv/table/key-table.js';
-import { Rows } from '../../../src/core/logic/kv/table/rows.js';
+import { hashKey } from '../../../src/core/logic/kv/table/key-hash.ts';
+import { KeyTable, NO_ROW } from '../../../src/core/logic/kv/table/key-table.ts';
+import { Rows } from '../../../src/core/logic/kv/table/rows.ts';
 
 const VALUE = { kind: 'u64', value: 0n } as const;
 

@@ -6,13 +6,13 @@
 import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { MAX_ONE_SHOT_REPLY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { aCommand, nonceOf } from './arbitraries.js';
-import { sweep } from '../../support/sweep.js';
+import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { MAX_ONE_SHOT_REPLY_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.ts';
+import { aCommand, nonceOf } from './arbitraries.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const CONFIGURE: Command = { kind: 'configure', sessionLimit: 3, oneShotLimit: 3 };
 const add = (key: string): Operation => ({ kind: 'increment', key, by: 1n });

@@ -3,13 +3,13 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { bytesOfText } from '../../../src/core/base/codec/byte-string.js';
-import { utf8SizeBytes } from '../../../src/core/base/codec/utf8.js';
-import { stringHeapBytes, utf8HeapBytes } from '../../../src/core/logic/kv/model/heap-size.js';
-import { PagedString } from '../../../src/core/logic/kv/model/paged-string.js';
-import { ENDLESS } from '../../../src/core/logic/kv/model/expiry.js';
-import { valueOfBytes } from '../../../src/core/logic/kv/redis/native-keys.js';
-import { Store } from '../../../src/core/logic/kv/store.js';
+import { bytesOfText } from '../../../src/core/base/codec/byte-string.ts';
+import { utf8SizeBytes } from '../../../src/core/base/codec/utf8.ts';
+import { stringHeapBytes, utf8HeapBytes } from '../../../src/core/logic/kv/model/heap-size.ts';
+import { PagedString } from '../../../src/core/logic/kv/model/paged-string.ts';
+import { ENDLESS } from '../../../src/core/logic/kv/model/expiry.ts';
+import { valueOfBytes } from '../../../src/core/logic/kv/redis/native-keys.ts';
+import { Store } from '../../../src/core/logic/kv/store.ts';
 
 const character = fc.constantFrom(...'a\x7f\x80é\xff\u0100\u07ff\u0800€\uffff😀\u{10ffff}');
 

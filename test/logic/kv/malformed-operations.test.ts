@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { ByteReader } from '../../../src/core/base/codec/byte-reader.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { readExpiry } from '../../../src/core/logic/kv/model/expiry.js';
-import { readOperation, writeOperation } from '../../../src/core/logic/kv/operations/index.js';
-import { operationReply } from '../../../src/core/logic/kv/operations/reply-codec.js';
+import { ByteReader } from '../../../src/core/base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { readExpiry } from '../../../src/core/logic/kv/model/expiry.ts';
+import { readOperation, writeOperation } from '../../../src/core/logic/kv/operations/index.ts';
+import { operationReply } from '../../../src/core/logic/kv/operations/reply-codec.ts';
 
 function encoded<T>(write: (writer: ByteWriter, value: T) => void, value: T): number[] {
   const writer = new ByteWriter(new Uint8Array(256));

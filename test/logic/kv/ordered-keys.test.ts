@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { OrderedKeys, type KeyBounds } from '../../../src/core/logic/kv/table/ordered-keys.js';
-import { Rows } from '../../../src/core/logic/kv/table/rows.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { OrderedKeys, type KeyBounds } from '../../../src/core/logic/kv/table/ordered-keys.ts';
+import { Rows } from '../../../src/core/logic/kv/table/rows.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 const everything: KeyBounds = { from: '', to: undefined };
 

@@ -2,28 +2,28 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { hexOf } from '../../../src/core/base/bytes.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { MAX_TTL_MS } from '../../../src/core/logic/kv/model/format-constants.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
+import { hexOf } from '../../../src/core/base/bytes.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { MAX_TTL_MS } from '../../../src/core/logic/kv/model/format-constants.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { GuardTest } from '../../../src/core/logic/kv/old-logs/guard.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { GuardTest } from '../../../src/core/logic/kv/old-logs/guard.ts';
 import {
   checkOperation,
   levelOf,
   reachOf,
   type Statement,
   type Transaction,
-} from '../../../src/core/logic/kv/operations/index.js';
-import { writeCommandReply } from '../../../src/core/logic/kv/operations/reply-codec.js';
-import { MAX_ROWS_PER_PAGE, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { readRoot } from '../../style/sources.js';
-import { nonceOf } from './arbitraries.js';
+} from '../../../src/core/logic/kv/operations/index.ts';
+import { writeCommandReply } from '../../../src/core/logic/kv/operations/reply-codec.ts';
+import { MAX_ROWS_PER_PAGE, MAX_VALUE_BYTES } from '../../../src/core/base/limits.ts';
+import { readRoot } from '../../style/sources.ts';
+import { nonceOf } from './arbitraries.ts';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });

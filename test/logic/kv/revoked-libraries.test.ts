@@ -2,18 +2,18 @@
 
 import { expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { ENDLESS } from '../../../src/core/logic/kv/model/expiry.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { ENDLESS } from '../../../src/core/logic/kv/model/expiry.ts';
 import {
   LEVEL_9,
   SETTINGS_DATABASE,
   TABLE_SWAP_LEVEL,
-} from '../../../src/core/logic/kv/model/format-constants.js';
-import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import { CODE_PREFIX, SHARED } from '../../../src/core/logic/kv/redis/libraries.js';
-import { ownerOf } from '../../../src/core/logic/redis-commands/functions/catalog.js';
-import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import { CODE_PREFIX, SHARED } from '../../../src/core/logic/kv/redis/libraries.ts';
+import { ownerOf } from '../../../src/core/logic/redis-commands/functions/catalog.ts';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.ts';
 
 const OF_USER = ownerOf({ ...ALL_RIGHTS, userName: 'app', prefixes: ['shop:'] });
 const OF_CREDENTIALS = ownerOf({ ...ALL_RIGHTS, prefixes: ['shop:'] });

@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { RowBlock } from '../../../src/core/logic/kv/table/row-block.js';
+import { RowBlock } from '../../../src/core/logic/kv/table/row-block.ts';
 
 const CAPACITY = 1_024;
 

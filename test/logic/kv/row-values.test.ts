@@ -6,9 +6,9 @@ import {
   MAX_SLOT_VALUE_BYTES,
   RowValues,
   type TextOrBytes,
-} from '../../../src/core/logic/kv/table/row-values.js';
-import { isEqualValue, valueSizeBytes } from '../../../src/core/logic/kv/model/value.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../src/core/logic/kv/table/row-values.ts';
+import { isEqualValue, valueSizeBytes } from '../../../src/core/logic/kv/model/value.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const SIZES = [0, 1, 8, 9, 1_024, 1_025, 1_100, 16_000, MAX_SLOT_VALUE_BYTES, 16_385];
 const MiB = 1_048_576;

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
-import { Rows } from '../../../src/core/logic/kv/table/rows.js';
-import { utf8SizeBytes } from '../../../src/core/base/codec/utf8.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
-import { aValue } from './arbitraries.js';
+import { Rows } from '../../../src/core/logic/kv/table/rows.ts';
+import { utf8SizeBytes } from '../../../src/core/base/codec/utf8.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
+import { aValue } from './arbitraries.ts';
 
 const aKey = fc.oneof(
   fc.string({ maxLength: 20 }),

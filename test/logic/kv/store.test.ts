@@ -5,17 +5,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { OperationReply } from '../../../src/core/logic/kv/operations/command.js';
+import type { OperationReply } from '../../../src/core/logic/kv/operations/command.ts';
 import {
   type VersionedValue,
   MAX_U64,
   type Value,
-} from '../../../src/core/logic/kv/model/value.js';
-import { executeStatement } from '../../../src/core/logic/kv/execute/execute-statement.js';
-import { Store } from '../../../src/core/logic/kv/store.js';
-import type { ScanRange } from '../../../src/core/logic/kv/model/scan.js';
-import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { anOperation, KEYS, type BaseOperation as Operation } from './arbitraries.js';
+} from '../../../src/core/logic/kv/model/value.ts';
+import { executeStatement } from '../../../src/core/logic/kv/execute/execute-statement.ts';
+import { Store } from '../../../src/core/logic/kv/store.ts';
+import type { ScanRange } from '../../../src/core/logic/kv/model/scan.ts';
+import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT, MAX_VALUE_BYTES } from '../../../src/core/base/limits.ts';
+import { anOperation, KEYS, type BaseOperation as Operation } from './arbitraries.ts';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });

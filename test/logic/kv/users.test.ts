@@ -3,32 +3,32 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { bytesOfHex, hexOf } from '../../../src/core/base/bytes.js';
-import { ByteReader } from '../../../src/core/base/codec/byte-reader.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { ALL_RIGHTS, commonRights } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { bytesOfHex, hexOf } from '../../../src/core/base/bytes.ts';
+import { ByteReader } from '../../../src/core/base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { ALL_RIGHTS, commonRights } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   accessStateField,
   levelOfUsers,
   type ClientOffer,
   type UserOffer,
-} from '../../../src/core/logic/kv/model/access.js';
+} from '../../../src/core/logic/kv/model/access.ts';
 import {
   LARGE_DATA_LEVEL,
   MAX_USERS,
   REDIS_LEVEL,
-} from '../../../src/core/logic/kv/model/format-constants.js';
-import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { levelOf } from '../../../src/core/logic/kv/operations/index.js';
-import { Authorizer } from '../../../src/core/runtime/replica/access/authorizer.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { levelOf } from '../../../src/core/logic/kv/operations/index.ts';
+import { Authorizer } from '../../../src/core/runtime/replica/access/authorizer.ts';
 import {
   BatchRunner,
   type BatchRunnerOptions,
-} from '../../../src/core/runtime/replica/redis/batch-runner.js';
-import { decodeChunk } from '../../../src/core/logic/wire/snapshot-codec.js';
-import { LocalRedis } from '../redis-commands/local-redis.js';
-import { AccessLog } from '../../support/access-state.js';
+} from '../../../src/core/runtime/replica/redis/batch-runner.ts';
+import { decodeChunk } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { LocalRedis } from '../redis-commands/local-redis.ts';
+import { AccessLog } from '../../support/access-state.ts';
 
 const SHOP: UserOffer = { role: 'writer', name: 'shop', prefix: 'shop:', db: 3 };
 const denied = (reason: string) => ({ kind: 'accessDenied', reason });

@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { compareKeys, utf8SizeBytes } from '../../../src/core/base/codec/utf8.js';
+import { compareKeys, utf8SizeBytes } from '../../../src/core/base/codec/utf8.ts';
 
 const text = fc.string({ unit: 'binary' });
 /** Few code points around every border, so that shared prefixes and borders are common. */

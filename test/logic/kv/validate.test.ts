@@ -4,18 +4,18 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { checkOperation, type Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { checkOperation, type Operation } from '../../../src/core/logic/kv/operations/index.ts';
 import {
   checkKey,
   checkScanBounds,
   checkValue,
-} from '../../../src/core/logic/kv/model/validate.js';
-import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.js';
+} from '../../../src/core/logic/kv/model/validate.ts';
+import { MAX_U64, type Value } from '../../../src/core/logic/kv/model/value.ts';
 import {
   MAX_KEY_BYTES,
   MAX_KEYS_PER_DELETE,
   MAX_VALUE_BYTES,
-} from '../../../src/core/base/limits.js';
+} from '../../../src/core/base/limits.ts';
 
 const five: Value = { kind: 'u64', value: 5n };
 const bytes = (sizeBytes: number): Value => ({ kind: 'bytes', value: new Uint8Array(sizeBytes) });

@@ -10,7 +10,7 @@ import {
   MAX_U64,
   parseU64,
   valueSizeBytes,
-} from '../../../src/core/logic/kv/model/value.js';
+} from '../../../src/core/logic/kv/model/value.ts';
 
 describe('parseU64', () => {
   it('reads every number of 64 bits as it is printed', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 
-import { run } from './run.js';
+import { run } from './run.ts';
 
 /** Evaluates a list of expressions after a prelude, and joins their values. */
 function values(expressions: string, prelude = ''): string {

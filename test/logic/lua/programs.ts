@@ -4,7 +4,7 @@
  * as a difference: addresses, the sign of NaN, and the last bit of transcendental functions.
  */
 
-import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 const PRELUDE = `local out = {}
 local function show(v, depth)

@@ -7,7 +7,7 @@ import {
   Sandbox,
   textOf,
   type Value,
-} from '../../../src/core/logic/lua/index.js';
+} from '../../../src/core/logic/lua/index.ts';
 
 export class OverBudget extends Error {}
 

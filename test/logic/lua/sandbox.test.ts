@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 
-import { compile, readOnlyTableOf } from '../../../src/core/logic/lua/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { HOSTILE_SCRIPTS } from './hostile-scripts.js';
-import { mutated, randomProgram } from './programs.js';
-import { CountingMeter, OverBudget, run, sandbox } from './run.js';
+import { compile, readOnlyTableOf } from '../../../src/core/logic/lua/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { HOSTILE_SCRIPTS } from './hostile-scripts.ts';
+import { mutated, randomProgram } from './programs.ts';
+import { CountingMeter, OverBudget, run, sandbox } from './run.ts';
 
 describe('a script', () => {
   test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { checksumOf } from '../../../src/core/logic/machine/checksum.js';
-import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
+import { checksumOf } from '../../../src/core/logic/machine/checksum.ts';
+import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.ts';
 
 const cycle: { self?: unknown } = {};
 cycle.self = [cycle];

@@ -3,13 +3,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { runQuery } from '../../../src/core/runtime/embedded/calls.js';
+import { runQuery } from '../../../src/core/runtime/embedded/calls.ts';
 import {
   decodeData,
   encodeData,
   type Purpose,
-} from '../../../src/core/logic/machine/data-codec.js';
-import { NotData } from '../../../src/core/logic/machine/not-data.js';
+} from '../../../src/core/logic/machine/data-codec.ts';
+import { NotData } from '../../../src/core/logic/machine/not-data.ts';
 
 const copyOf = <T>(value: T): T => decodeData(encodeData(value)) as T;
 

@@ -3,8 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
 
 type Fields = Record<string, unknown>;
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 
-import { testNodes } from '../../runtime/embedded/nodes.js';
-import { ROOT } from '../../style/sources.js';
+import { testNodes } from '../../runtime/embedded/nodes.ts';
+import { ROOT } from '../../style/sources.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-10');
 

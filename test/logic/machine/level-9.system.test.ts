@@ -14,11 +14,11 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { replicate } from '../../../src/core/index.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { bankWith } from '../../runtime/replica/verification-scenarios.js';
-import { ROOT } from '../../style/sources.js';
+import { replicate } from '../../../src/core/index.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { bankWith } from '../../runtime/replica/verification-scenarios.ts';
+import { ROOT } from '../../style/sources.ts';
 
 it('stops other code at a recorded state, opens with its own, and gives a new field its value', async () => {
   const root = mkdtempSync(join(tmpdir(), 'omnikv-level-9-'));

@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decideAdmission } from '../../../src/core/runtime/embedded/admission-rule.js';
-import { defineMachine, OmnikvError } from '../../../src/core/index.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
-import { MachineState } from '../../../src/core/logic/machine/machine-state.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { bank, notes } from './machines.js';
+import { decideAdmission } from '../../../src/core/runtime/embedded/admission-rule.ts';
+import { defineMachine, OmnikvError } from '../../../src/core/index.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.ts';
+import { MachineState } from '../../../src/core/logic/machine/machine-state.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { bank, notes } from './machines.ts';
 
 const CONTEXT = { index: 1, nowMs: 0, wallMs: 0 };
 const LIMITS = { kind: 'configure', sessionLimit: 4, oneShotLimit: 4 } as const;

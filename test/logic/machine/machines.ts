@@ -2,9 +2,9 @@
 
 import { randomUUID } from 'node:crypto';
 
-import { defineMachine } from '../../../src/core/index.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import type { SeededRandom } from '../../../src/core/entry-points/testing/index.js';
+import { defineMachine } from '../../../src/core/index.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import type { SeededRandom } from '../../../src/core/entry-points/testing/index.ts';
 
 export interface Transfer {
   readonly from: string;

@@ -7,10 +7,10 @@ import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { serialize } from 'node:v8';
 
-import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { MachineState } from '../../../src/core/logic/machine/machine-state.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import { MachineState } from '../../../src/core/logic/machine/machine-state.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 interface Row {
   count: number;

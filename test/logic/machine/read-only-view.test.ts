@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { readOnlyView } from '../../../src/core/logic/machine/read-only-view.js';
+import { readOnlyView } from '../../../src/core/logic/machine/read-only-view.ts';
 
 class Jobs {
   queue = ['ship', 'bill'];

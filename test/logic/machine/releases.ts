@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 
-import type { SeededRandom } from '../../../src/core/entry-points/testing/index.js';
-import { defineMachine, type ApplyContext } from '../../../src/core/index.js';
+import type { SeededRandom } from '../../../src/core/entry-points/testing/index.ts';
+import { defineMachine, type ApplyContext } from '../../../src/core/index.ts';
 
 export interface Ledger {
   balance: number;

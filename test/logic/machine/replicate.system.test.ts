@@ -13,17 +13,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
+import { freePorts } from '../../../bench/ports.ts';
 import {
   issueCredentials,
   replicate,
   type ReplicatedNode,
   type ReplicateOptions,
-} from '../../../src/core/index.js';
-import { Replica } from '../../../src/core/runtime/replica/replica.js';
-import { ROOT } from '../../style/sources.js';
-import { until } from '../../support/until.js';
-import { bank, notes, type Notes, type NotesCommand } from './machines.js';
+} from '../../../src/core/index.ts';
+import { Replica } from '../../../src/core/runtime/replica/replica.ts';
+import { ROOT } from '../../style/sources.ts';
+import { until } from '../../support/until.ts';
+import { bank, notes, type Notes, type NotesCommand } from './machines.ts';
 
 type Node = ReplicatedNode<Notes, NotesCommand, unknown>;
 

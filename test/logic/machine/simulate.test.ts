@@ -3,15 +3,15 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { defineMachine, type Machine } from '../../../src/core/index.js';
+import { defineMachine, type Machine } from '../../../src/core/index.ts';
 import {
   simulate,
   SimulationError,
   type SeededRandom,
-} from '../../../src/core/entry-points/testing/index.js';
-import { sweep } from '../../support/sweep.js';
-import { bank, randomTransfer, TOTAL } from './machines.js';
-import * as ledger from './releases.js';
+} from '../../../src/core/entry-points/testing/index.ts';
+import { sweep } from '../../support/sweep.ts';
+import { bank, randomTransfer, TOTAL } from './machines.ts';
+import * as ledger from './releases.ts';
 
 interface Orders {
   readonly orders: { readonly item: number; readonly tag: unknown }[];

@@ -3,15 +3,15 @@
 import { types } from 'node:util';
 import { expect, it } from 'vitest';
 
-import { MachineState } from '../../../src/core/logic/machine/machine-state.js';
-import { sweep } from '../../support/sweep.js';
+import { MachineState } from '../../../src/core/logic/machine/machine-state.ts';
+import { sweep } from '../../support/sweep.ts';
 import {
   comparedStates,
   everyWriteIsUndone,
   randomPrograms,
   READS,
   unfaithfulProbeIsDistrusted,
-} from './probe-scenarios.js';
+} from './probe-scenarios.ts';
 
 const CONTEXT = { index: 1, nowMs: 0, wallMs: 0 };
 

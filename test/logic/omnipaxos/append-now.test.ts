@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_UNDECIDED_BYTES } from '../../../src/core/base/limits.js';
-import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import { MemoryStorage } from '../../../src/core/io/storage/index.js';
-import type { ClusterNode } from '../../support/cluster-node.js';
-import { Cluster, ELECTION_TIMEOUT_MS, type ClusterOptions } from '../../support/cluster.js';
+import { MAX_UNDECIDED_BYTES } from '../../../src/core/base/limits.ts';
+import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { MemoryStorage } from '../../../src/core/io/storage/index.ts';
+import type { ClusterNode } from '../../support/cluster-node.ts';
+import { Cluster, ELECTION_TIMEOUT_MS, type ClusterOptions } from '../../support/cluster.ts';
 
 function startCluster(options: Partial<ClusterOptions> = {}) {
   const cluster = new Cluster({ seed: 'append now', nodes: 3, ...options });

@@ -1,7 +1,7 @@
 /** The bare library does not deduplicate: an entry appended twice is decided twice (K9). */
 
 import { expect, it } from 'vitest';
-import { MemoryStorage, OmniPaxosConfig } from '../../../src/core/index.js';
+import { MemoryStorage, OmniPaxosConfig } from '../../../src/core/index.ts';
 
 it('an entry that is appended twice appears twice in the log, recognisable by its own id (K9)', () => {
   const storage = new MemoryStorage<{ readonly id: string }>();

@@ -5,10 +5,10 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { ChangingCluster } from '../../support/changing-cluster.js';
-import type { ClusterNode } from '../../support/cluster-node.js';
-import { sweep } from '../../support/sweep.js';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { ChangingCluster } from '../../support/changing-cluster.ts';
+import type { ClusterNode } from '../../support/cluster-node.ts';
+import { sweep } from '../../support/sweep.ts';
 
 /** To run more seeds: `OMNIKV_SEEDS=5000 OMNIKV_FIRST_SEED=100`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 8, whole: 200 }));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { MemoryStorage } from '../../../src/core/io/storage/memory-storage.js';
-import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
+import { MemoryStorage } from '../../../src/core/io/storage/memory-storage.ts';
+import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
 
 it('a leader in a crash loop is replaced although another server is silent (E5)', () => {
   const pids = [1, 2, 3, 4, 5];

@@ -7,7 +7,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
 
 function deadCandidate(seed: string) {
   const cluster = new Cluster({ seed, nodes: 5 });

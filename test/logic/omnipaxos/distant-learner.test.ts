@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { MemoryStorage, OmniPaxosConfig, type Message } from '../../../src/core/index.js';
+import { MemoryStorage, OmniPaxosConfig, type Message } from '../../../src/core/index.ts';
 
 const TICK_MS = 10;
 const BYTES_PER_MS = 250;

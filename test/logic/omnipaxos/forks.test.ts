@@ -2,7 +2,7 @@
 
 import { describe, it } from 'vitest';
 
-import * as forks from './forks.js';
+import * as forks from './forks.ts';
 
 describe('after a restore from copies of different ages, the cluster', () => {
   it('stops a follower whose decided entries differ from the quorum', forks.stopsAForkedFollower);

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { CopiedServer, type Copy } from '../../../src/core/tools/simulator/copies/copied-server.js';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { CopiedServer, type Copy } from '../../../src/core/tools/simulator/copies/copied-server.ts';
 
 const PIDS = [1, 2, 3];
 

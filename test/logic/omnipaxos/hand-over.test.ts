@@ -4,10 +4,10 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import { numbered, settledCluster } from '../../support/scenarios.js';
-import { sweep } from '../../support/sweep.js';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import { numbered, settledCluster } from '../../support/scenarios.ts';
+import { sweep } from '../../support/sweep.ts';
 
 /** E4: the longest outage that a leader's crash may cause. */
 const ELECTION_BUDGET_MS = 4 * ELECTION_TIMEOUT_MS;

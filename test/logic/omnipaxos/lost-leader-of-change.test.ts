@@ -4,9 +4,9 @@
  */
 
 import { expect, test } from 'vitest';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { textStopSigns } from '../../support/changing-cluster.js';
-import { StepNode } from '../../support/step-node.js';
+import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { textStopSigns } from '../../support/changing-cluster.ts';
+import { StepNode } from '../../support/step-node.ts';
 
 const ELECTED_TICKS = 150;
 const PATIENCE_TICKS = 3_000;

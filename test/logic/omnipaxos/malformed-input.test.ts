@@ -6,11 +6,11 @@
 import { inspect } from 'node:util';
 import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { malformedField } from '../../../src/core/logic/omnipaxos/model/message-check.js';
-import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { StepNode, ballot } from '../../support/step-node.js';
-import { peerMessage } from '../wire/arbitraries.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { malformedField } from '../../../src/core/logic/omnipaxos/model/message-check.ts';
+import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { StepNode, ballot } from '../../support/step-node.ts';
+import { peerMessage } from '../wire/arbitraries.ts';
 
 const n = ballot(1, 1);
 const slice = { firstIdx: 2, entries: ['c'] };

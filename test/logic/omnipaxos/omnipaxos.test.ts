@@ -3,9 +3,9 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { KEPT_EVENTS } from '../../../src/core/base/limits.js';
-import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import { MemoryStorage } from '../../../src/core/io/storage/index.js';
+import { KEPT_EVENTS } from '../../../src/core/base/limits.ts';
+import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { MemoryStorage } from '../../../src/core/io/storage/index.ts';
 
 function makeCluster(pids: readonly number[]) {
   const servers = new Map(

@@ -7,15 +7,15 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
+import { ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
 import {
   cutAllButHub,
   distribution,
   measureRecovery,
   settledCluster,
   type Recovery,
-} from '../../support/scenarios.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../support/scenarios.ts';
+import { sweep } from '../../support/sweep.ts';
 
 /** To run more phases: `OMNIKV_SEEDS=10000`. */
 const PHASES = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 10, whole: 300 }));

@@ -9,25 +9,25 @@
  */
 
 import { expect, test } from 'vitest';
-import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 import {
   chain,
   constrained,
   type CutLink,
   hub,
   quorumLoss,
-} from '../../../src/core/tools/simulator/network/partitions.js';
-import { quorumConnectedNodes } from '../../support/connectivity.js';
-import type { Cluster } from '../../support/cluster.js';
-import { ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import type { ClusterNode } from '../../support/cluster-node.js';
+} from '../../../src/core/tools/simulator/network/partitions.ts';
+import { quorumConnectedNodes } from '../../support/connectivity.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import type { ClusterNode } from '../../support/cluster-node.ts';
 import {
   distribution,
   measureRecovery,
   type Recovery,
   settledCluster,
-} from '../../support/scenarios.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../support/scenarios.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 80, whole: 300 }));
 const FIRST_SEED = Number(process.env.OMNIKV_FIRST_SEED ?? 0);

@@ -7,10 +7,10 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import { numbered } from '../../support/scenarios.js';
-import { sweep } from '../../support/sweep.js';
-import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import { numbered } from '../../support/scenarios.ts';
+import { sweep } from '../../support/sweep.ts';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 /** To run more seeds: `OMNIKV_SEEDS=10000 OMNIKV_FIRST_SEED=100`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 12, whole: 100 }));

@@ -5,9 +5,9 @@
  */
 
 import { describe, expect, test, vi } from 'vitest';
-import { ChangingCluster, textStopSigns } from '../../support/changing-cluster.js';
-import type { ClusterNode } from '../../support/cluster-node.js';
-import { sweep } from '../../support/sweep.js';
+import { ChangingCluster, textStopSigns } from '../../support/changing-cluster.ts';
+import type { ClusterNode } from '../../support/cluster-node.ts';
+import { sweep } from '../../support/sweep.ts';
 
 function settledCluster(seed: string, nodes: number): ChangingCluster {
   const cluster = new ChangingCluster({ seed, nodes });

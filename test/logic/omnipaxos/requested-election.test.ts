@@ -1,12 +1,12 @@
 /** E20: elections and priorities at the application's request. The cluster checks agreement itself. */
 
 import { describe, expect, test } from 'vitest';
-import { MemoryStorage } from '../../../src/core/io/storage/memory-storage.js';
-import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import type { ClusterNode } from '../../support/cluster-node.js';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import { numbered, settledCluster } from '../../support/scenarios.js';
-import { sweep } from '../../support/sweep.js';
+import { MemoryStorage } from '../../../src/core/io/storage/memory-storage.ts';
+import { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import type { ClusterNode } from '../../support/cluster-node.ts';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import { numbered, settledCluster } from '../../support/scenarios.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const SEVERAL_ROUNDS_MS = 5 * ELECTION_TIMEOUT_MS;
 

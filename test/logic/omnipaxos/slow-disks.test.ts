@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import type { Range } from '../../support/network.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import type { Range } from '../../support/network.ts';
 
 const SEEDS = [1, 2];
 const SIZES = [3, 5];

@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
 
 const ENTRY_BYTES = 10_000;
 const ENTRY_COUNT = 1_000;

@@ -6,9 +6,9 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import type { ClusterNode } from '../../support/cluster-node.js';
-import { numbered } from '../../support/scenarios.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import type { ClusterNode } from '../../support/cluster-node.ts';
+import { numbered } from '../../support/scenarios.ts';
 
 function clusterOf(seed: string, nodes = 3): { cluster: Cluster; leader: ClusterNode } {
   const cluster = new Cluster({ seed, nodes });

@@ -7,9 +7,9 @@
  */
 
 import { expect, it } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.js';
-import { cutAllButHub } from '../../support/scenarios.js';
-import { Transcript } from '../../support/transcript.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../support/cluster.ts';
+import { cutAllButHub } from '../../support/scenarios.ts';
+import { Transcript } from '../../support/transcript.ts';
 
 it('an election: the first node that hears a majority leads', async () => {
   const cluster = steadyCluster('election', 3);

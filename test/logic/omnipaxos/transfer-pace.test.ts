@@ -4,8 +4,8 @@
 
 import { expect, it } from 'vitest';
 
-import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../../src/core/base/limits.js';
-import { TransferPace } from '../../../src/core/logic/omnipaxos/roles/transfer-pace.js';
+import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../../src/core/base/limits.ts';
+import { TransferPace } from '../../../src/core/logic/omnipaxos/roles/transfer-pace.ts';
 
 /** With an election timeout of 40 ticks. */
 function afterLargest(ticks: number, isFull = true): TransferPace {

@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { encodeLength, encodeString } from '../../../src/core/logic/rdb/encode.js';
-import { UNMETERED } from '../../../src/core/logic/rdb/format.js';
-import { sealPayload } from '../../../src/core/logic/rdb/index.js';
-import { encodeListpack } from '../../../src/core/logic/rdb/packed.js';
-import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
-import { LocalRedis } from '../redis-commands/local-redis.js';
+import { encodeLength, encodeString } from '../../../src/core/logic/rdb/encode.ts';
+import { UNMETERED } from '../../../src/core/logic/rdb/format.ts';
+import { sealPayload } from '../../../src/core/logic/rdb/index.ts';
+import { encodeListpack } from '../../../src/core/logic/rdb/packed.ts';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.ts';
+import { LocalRedis } from '../redis-commands/local-redis.ts';
 
 const OK = '+OK\r\n';
 const BAD_FORMAT = '-ERR Bad data format\r\n';

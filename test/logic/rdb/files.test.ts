@@ -2,12 +2,12 @@
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { writeRdb } from '../../../src/core/tools/formats/index.js';
-import { encodeLength, encodeString, littleEndian } from '../../../src/core/logic/rdb/encode.js';
-import { encodeListpack, LISTPACK_FORMS } from '../../../src/core/logic/rdb/packed.js';
-import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
-import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
-import { LocalRedis } from '../redis-commands/local-redis.js';
+import { writeRdb } from '../../../src/core/tools/formats/index.ts';
+import { encodeLength, encodeString, littleEndian } from '../../../src/core/logic/rdb/encode.ts';
+import { encodeListpack, LISTPACK_FORMS } from '../../../src/core/logic/rdb/packed.ts';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.ts';
+import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.ts';
+import { LocalRedis } from '../redis-commands/local-redis.ts';
 import {
   exchangeOf,
   exportFile,
@@ -16,8 +16,8 @@ import {
   fixtureNames,
   importFile,
   sourceOf,
-} from './local-files.js';
-import { DEADLINE_MS, summarize } from './sample.js';
+} from './local-files.ts';
+import { DEADLINE_MS, summarize } from './sample.ts';
 
 const HEAD = 'REDIS0012';
 const STRING = '\x00\x01k\x01v';

@@ -6,14 +6,14 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { UNMETERED } from '../../../src/core/logic/rdb/format.js';
-import { FileReader, sealPayload } from '../../../src/core/logic/rdb/index.js';
-import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
-import { RdbSource } from '../../../src/core/tools/redis-transfer/index.js';
-import { LocalRedis } from '../redis-commands/local-redis.js';
-import { sweep } from '../../support/sweep.js';
-import { fileOf, fixture, fixtureNames, importFile } from './local-files.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { UNMETERED } from '../../../src/core/logic/rdb/format.ts';
+import { FileReader, sealPayload } from '../../../src/core/logic/rdb/index.ts';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.ts';
+import { RdbSource } from '../../../src/core/tools/redis-transfer/index.ts';
+import { LocalRedis } from '../redis-commands/local-redis.ts';
+import { sweep } from '../../support/sweep.ts';
+import { fileOf, fixture, fixtureNames, importFile } from './local-files.ts';
 
 const RUNS = { numRuns: sweep({ part: 500, whole: 50_000 }) };
 const TIMEOUT = { timeout: 600_000 };

@@ -2,19 +2,19 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-import { checkStore } from '../../../src/core/tools/import/index.js';
-import { PlainImport } from '../../../src/core/tools/import/plain-import.js';
-import { writeRdb } from '../../../src/core/tools/formats/index.js';
-import { sealFile, type ListpackForm } from '../../../src/core/logic/rdb/index.js';
-import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.js';
+import { checkStore } from '../../../src/core/tools/import/index.ts';
+import { PlainImport } from '../../../src/core/tools/import/plain-import.ts';
+import { writeRdb } from '../../../src/core/tools/formats/index.ts';
+import { sealFile, type ListpackForm } from '../../../src/core/logic/rdb/index.ts';
+import { parseAnswer } from '../../../src/core/tools/redis-transfer/exchange.ts';
 import {
   RdbSource,
   RedisSource,
   type Exchange,
   type KeyPiece,
-} from '../../../src/core/tools/redis-transfer/index.js';
-import type { LocalRedis } from '../redis-commands/local-redis.js';
-import { localClient } from '../../tools/redis-transfer/local-client.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
+import type { LocalRedis } from '../redis-commands/local-redis.ts';
+import { localClient } from '../../tools/redis-transfer/local-client.ts';
 
 /** Each RDB file was written by the server in its name. `servers.system.test.ts` records them. */
 export const FIXTURES = new URL('fixtures/', import.meta.url);

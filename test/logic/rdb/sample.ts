@@ -2,13 +2,13 @@
 
 import { createHash } from 'node:crypto';
 
-import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.ts';
 import {
   describeKey,
   RedisSource,
   type Exchange,
   type KeyPiece,
-} from '../../../src/core/tools/redis-transfer/index.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
 
 const HOUR_MS = 3_600_000;
 /** Both times are in the middle of an hour, because a summary has only the hour. */

@@ -9,12 +9,12 @@ import { delimiter } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import type { ListpackForm } from '../../../src/core/logic/rdb/index.js';
-import { parseRedisUrl, SourceConnection } from '../../../src/core/tools/redis-transfer/index.js';
-import { LocalRedis } from '../redis-commands/local-redis.js';
-import { HAS_REDIS, SourceRedis } from '../../tools/redis-transfer/source-redis.js';
-import { exchangeOf, exportFile, FIXTURES, importFile } from './local-files.js';
-import { EXTRA_COMMANDS, sampleCommands, summarize } from './sample.js';
+import type { ListpackForm } from '../../../src/core/logic/rdb/index.ts';
+import { parseRedisUrl, SourceConnection } from '../../../src/core/tools/redis-transfer/index.ts';
+import { LocalRedis } from '../redis-commands/local-redis.ts';
+import { HAS_REDIS, SourceRedis } from '../../tools/redis-transfer/source-redis.ts';
+import { exchangeOf, exportFile, FIXTURES, importFile } from './local-files.ts';
+import { EXTRA_COMMANDS, sampleCommands, summarize } from './sample.ts';
 
 const PROGRAMS = ['redis-server', ...(process.env.OMNIKV_REDIS_SERVERS?.split(delimiter) ?? [])];
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { LocalRedis } from './local-redis.js';
+import { LocalRedis } from './local-redis.ts';
 
 const MAX_WORK = 200_000;
 const NO_PROGRESS = /^-ERR .* units of work while it changes little or nothing/;

@@ -2,14 +2,14 @@
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Collection, Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { isCollection } from '../../../src/core/logic/kv/redis/model/values.js';
-import { RedisOverlay } from '../../../src/core/logic/redis-commands/execution/redis-overlay.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { encodeEffects } from '../kv/redis/redis-state.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Collection, Edit } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { isCollection } from '../../../src/core/logic/kv/redis/model/values.ts';
+import { RedisOverlay } from '../../../src/core/logic/redis-commands/execution/redis-overlay.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { encodeEffects } from '../kv/redis/redis-state.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 20 }) }, (_, seed) => seed);
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 
-import { ChangeLog } from '../../../src/core/logic/redis-commands/execution/change-log.js';
+import { ChangeLog } from '../../../src/core/logic/redis-commands/execution/change-log.ts';
 
 const UNLIMITED = { charge: () => undefined, allocate: () => undefined };
 

@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { Glob } from '../../../src/core/logic/redis-commands/model/glob.js';
-import { sweep } from '../../support/sweep.js';
-import { parseReplies, type WireReply } from './differential/exchange.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+import { Glob } from '../../../src/core/logic/redis-commands/model/glob.ts';
+import { sweep } from '../../support/sweep.ts';
+import { parseReplies, type WireReply } from './differential/exchange.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const MiB = 1_024 * 1_024;
 const BUDGET_ERROR = /^-ERR .*(?:work|memory|allocat)/;

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LocalRedis } from './local-redis.js';
+import { LocalRedis } from './local-redis.ts';
 
 function withLock(): LocalRedis {
   const redis = new LocalRedis();

@@ -1,20 +1,20 @@
 import { describe, test } from 'vitest';
 
-import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
-import { sweep } from '../../support/sweep.js';
-import { KEYS, type Command } from './differential/choices.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { eventsOfRedis, localEvents, withEarlyExpiry } from './differential/events.js';
-import { CLAIMS } from './differential/generators/claims.js';
-import { GROUP_PROGRESS } from './differential/generators/group-progress.js';
-import { GENERATORS, GENERATORS_7_0 } from './differential/generators/index.js';
-import { RARE_WRITES } from './differential/generators/rare-writes.js';
-import { SCORE_UPDATES } from './differential/generators/score-updates.js';
-import { localExchange } from './differential/local-exchange.js';
-import { withoutSpelling } from './differential/normalizers.js';
-import { randomDialogue, type RandomOptions } from './differential/random-dialogue.js';
-import { hasRedis7, type RedisVersion } from './differential/real-redis.js';
-import { LocalRedis } from './local-redis.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.ts';
+import { sweep } from '../../support/sweep.ts';
+import { KEYS, type Command } from './differential/choices.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { eventsOfRedis, localEvents, withEarlyExpiry } from './differential/events.ts';
+import { CLAIMS } from './differential/generators/claims.ts';
+import { GROUP_PROGRESS } from './differential/generators/group-progress.ts';
+import { GENERATORS, GENERATORS_7_0 } from './differential/generators/index.ts';
+import { RARE_WRITES } from './differential/generators/rare-writes.ts';
+import { SCORE_UPDATES } from './differential/generators/score-updates.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { withoutSpelling } from './differential/normalizers.ts';
+import { randomDialogue, type RandomOptions } from './differential/random-dialogue.ts';
+import { hasRedis7, type RedisVersion } from './differential/real-redis.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 20 }) }, (_, seed) => seed);
 

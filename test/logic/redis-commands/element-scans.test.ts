@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 
-import { parseReplies } from './differential/exchange.js';
-import { LocalRedis } from './local-redis.js';
+import { parseReplies } from './differential/exchange.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const LONG = 'x'.repeat(64);
 const COMPACT_ENCODINGS = /listpack|intset/;

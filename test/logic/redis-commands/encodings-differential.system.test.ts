@@ -1,8 +1,8 @@
 import { test } from 'vitest';
 
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { localExchange } from './differential/local-exchange.js';
-import { LocalRedis } from './local-redis.js';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { LocalRedis } from './local-redis.ts';
 
 test('OBJECT ENCODING follows the default thresholds of Redis 7.4', () => {
   const batches = [1, 128, 129, 512, 513, 5_000].flatMap((size) =>

@@ -2,13 +2,13 @@
 
 import { expect, test } from 'vitest';
 
-import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { ownEffects, type SlicedCommand } from '../../../src/core/logic/kv/operations/command.js';
-import { piecesOf, redisParts } from '../../../src/core/logic/kv/redis/snapshot-parts.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { chunksOf, loadChunks, RedisState } from '../kv/redis/redis-state.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { ownEffects, type SlicedCommand } from '../../../src/core/logic/kv/operations/command.ts';
+import { piecesOf, redisParts } from '../../../src/core/logic/kv/redis/snapshot-parts.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { chunksOf, loadChunks, RedisState } from '../kv/redis/redis-state.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 20 }) }, (_, at) => at + 1);
 const ROUND_COUNT = sweep({ part: 12, whole: 40 });

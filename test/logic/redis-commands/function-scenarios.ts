@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { LocalRedis } from './local-redis.js';
+import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { LocalRedis } from './local-redis.ts';
 
 export const NOT_FOUND = '-ERR Function not found\r\n';
 

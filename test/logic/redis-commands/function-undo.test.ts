@@ -6,10 +6,10 @@ import { expect, it } from 'vitest';
 import {
   MAX_LIBRARY_VARIABLE_BYTES,
   MAX_REDIS_ALLOCATED_BYTES,
-} from '../../../src/core/base/limits.js';
-import { sweep } from '../../support/sweep.js';
-import { COUNTER, libraryOf } from './function-scenarios.js';
-import { LocalRedis } from './local-redis.js';
+} from '../../../src/core/base/limits.ts';
+import { sweep } from '../../support/sweep.ts';
+import { COUNTER, libraryOf } from './function-scenarios.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const ENDLESS = ['EVAL', 'while true do end', '0'];
 

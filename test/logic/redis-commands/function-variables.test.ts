@@ -7,17 +7,17 @@ import {
   MAX_LIBRARY_VARIABLE_BYTES,
   MAX_NODE_VARIABLE_BYTES,
   REDIS_TRIAL_WORK,
-} from '../../../src/core/base/limits.js';
-import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { revokeAccess } from '../../../src/core/management/admin/index.js';
-import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
+} from '../../../src/core/base/limits.ts';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { revokeAccess } from '../../../src/core/management/admin/index.ts';
+import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.ts';
 import {
   COUNTER,
   keepsNothingOfADiscardedCall,
   keepsVariablesForEachUser,
   libraryOf,
-} from './function-scenarios.js';
-import { LocalRedis } from './local-redis.js';
+} from './function-scenarios.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const MiB = 2 ** 20;
 /** Counts its calls, and keeps the value of the expression in its first argument. */

@@ -2,13 +2,13 @@
 
 import { test } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { FUNCTIONS } from './differential/generators/functions.js';
-import { localExchange } from './differential/local-exchange.js';
-import { randomDialogue } from './differential/random-dialogue.js';
-import { libraryOf } from './function-scenarios.js';
-import { LocalRedis } from './local-redis.js';
+import { sweep } from '../../support/sweep.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { FUNCTIONS } from './differential/generators/functions.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { randomDialogue } from './differential/random-dialogue.ts';
+import { libraryOf } from './function-scenarios.ts';
+import { LocalRedis } from './local-redis.ts';
 
 /** The seeds after the first two need a running Redis. */
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 12 }) }, (_, seed) => seed);

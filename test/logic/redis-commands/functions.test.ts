@@ -2,17 +2,17 @@
 
 import { expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.js';
-import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
-import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { MAX_LIBRARY_BYTES } from '../../../src/core/base/limits.ts';
+import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.ts';
+import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.ts';
 import {
   addSecondPassword,
   revokeAccess,
   revokePassword,
-} from '../../../src/core/management/admin/index.js';
-import { libraryOf, NOT_FOUND, runsPrivateCodeOnlyForItsOwner } from './function-scenarios.js';
-import { LocalRedis } from './local-redis.js';
+} from '../../../src/core/management/admin/index.ts';
+import { libraryOf, NOT_FOUND, runsPrivateCodeOnlyForItsOwner } from './function-scenarios.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const ONE = libraryOf('f', 'return 1');
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 
-import { LocalRedis } from './local-redis.js';
+import { LocalRedis } from './local-redis.ts';
 
 test('a search pays for the members near its area, and not for the whole index', () => {
   const redis = new LocalRedis();

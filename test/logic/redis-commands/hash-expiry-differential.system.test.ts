@@ -2,13 +2,13 @@
 
 import { describe, test } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { eventsOfRedis, localEvents } from './differential/events.js';
-import { HASH_EXPIRY } from './differential/generators/hash-expiry.js';
-import { localExchange } from './differential/local-exchange.js';
-import { randomDialogue } from './differential/random-dialogue.js';
-import { LocalRedis } from './local-redis.js';
+import { sweep } from '../../support/sweep.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { eventsOfRedis, localEvents } from './differential/events.ts';
+import { HASH_EXPIRY } from './differential/generators/hash-expiry.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { randomDialogue } from './differential/random-dialogue.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 5 }) }, (_, seed) => seed);
 

@@ -5,11 +5,11 @@ import { expect, it } from 'vitest';
 import {
   lastAnswerOf,
   RejectionError,
-} from '../../../src/core/logic/redis-commands/batch/answers.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import { unknownCommand } from '../../../src/core/logic/redis-commands/model/signature.js';
-import { LocalRedis } from './local-redis.js';
+} from '../../../src/core/logic/redis-commands/batch/answers.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import { unknownCommand } from '../../../src/core/logic/redis-commands/model/signature.ts';
+import { LocalRedis } from './local-redis.ts';
 
 function answer(reply: string) {
   return lastAnswerOf({ kind: 'reply', reply });

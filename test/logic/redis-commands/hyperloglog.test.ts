@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 
-import { LocalRedis } from './local-redis.js';
+import { LocalRedis } from './local-redis.ts';
 
 const DENSE_REPLY = ':12304\r\n';
 

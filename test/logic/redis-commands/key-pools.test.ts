@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { LocalRedis } from './local-redis.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const KEYS = ['a', 'b', 'c', 'a key that does not fit its record'];
 

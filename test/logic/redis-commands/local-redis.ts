@@ -1,27 +1,27 @@
 /** Runs Redis commands through the real executor and the real state, without a cluster. */
 
-import { encodeBatch, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { encodeBatch, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
 import {
   decodeResults,
   type BatchResult,
-} from '../../../src/core/logic/redis-commands/batch/results.js';
-import type { BudgetLimits } from '../../../src/core/logic/redis-commands/execution/budget.js';
-import { ChangeLog } from '../../../src/core/logic/redis-commands/execution/change-log.js';
-import { Draft } from '../../../src/core/logic/redis-commands/execution/draft.js';
-import { BatchExecutor } from '../../../src/core/logic/redis-commands/execution/batch-executor.js';
-import type { FreeSpace } from '../../../src/core/logic/redis-commands/execution/space-check.js';
-import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import { ReplyWriter } from '../../../src/core/logic/redis-commands/model/reply-writer.js';
-import { KvApplication } from '../../../src/core/logic/kv/kv-application.js';
-import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.js';
-import { hashKey } from '../../../src/core/logic/kv/table/key-hash.js';
+} from '../../../src/core/logic/redis-commands/batch/results.ts';
+import type { BudgetLimits } from '../../../src/core/logic/redis-commands/execution/budget.ts';
+import { ChangeLog } from '../../../src/core/logic/redis-commands/execution/change-log.ts';
+import { Draft } from '../../../src/core/logic/redis-commands/execution/draft.ts';
+import { BatchExecutor } from '../../../src/core/logic/redis-commands/execution/batch-executor.ts';
+import type { FreeSpace } from '../../../src/core/logic/redis-commands/execution/space-check.ts';
+import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import { ReplyWriter } from '../../../src/core/logic/redis-commands/model/reply-writer.ts';
+import { KvApplication } from '../../../src/core/logic/kv/kv-application.ts';
+import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.ts';
+import { hashKey } from '../../../src/core/logic/kv/table/key-hash.ts';
 import {
   DEFAULT_REDIS_WORK_LIMIT,
   MAX_REDIS_ALLOCATED_BYTES,
-} from '../../../src/core/base/limits.js';
-import type { EventListener } from '../../../src/core/logic/redis-commands/execution/unit-context.js';
+} from '../../../src/core/base/limits.ts';
+import type { EventListener } from '../../../src/core/logic/redis-commands/execution/unit-context.ts';
 
 export function unitOf(commands: readonly (readonly string[])[], more: Partial<Unit> = {}): Unit {
   const isTransaction = commands.length > 1;

@@ -2,16 +2,16 @@
 
 import { expect, test } from 'vitest';
 
-import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
-import { PagedString } from '../../../src/core/logic/kv/model/paged-string.js';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.ts';
+import { PagedString } from '../../../src/core/logic/kv/model/paged-string.ts';
 import {
   ChangeHistory,
   type Selection,
-} from '../../../src/core/runtime/replica/watch/change-history.js';
-import { SelectorIndex } from '../../../src/core/runtime/replica/watch/selector-index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { chunksOf, loadChunks, RedisState, set } from '../kv/redis/redis-state.js';
-import { LocalRedis } from './local-redis.js';
+} from '../../../src/core/runtime/replica/watch/change-history.ts';
+import { SelectorIndex } from '../../../src/core/runtime/replica/watch/selector-index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { chunksOf, loadChunks, RedisState, set } from '../kv/redis/redis-state.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const MiB = 2 ** 20;
 const LONG = 'a'.repeat(40_000);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { hashOfName } from '../../../src/core/logic/kv/redis/collections/name-index.js';
-import { MemberMap } from '../../../src/core/logic/redis-commands/commands/common/member-map.js';
+import { hashOfName } from '../../../src/core/logic/kv/redis/collections/name-index.ts';
+import { MemberMap } from '../../../src/core/logic/redis-commands/commands/common/member-map.ts';
 
 /** Returns 2^`pairCount` names with one hash. Two parts that collide leave the same state for the next. */
 function collidingNames(pairCount: number): string[] {

@@ -5,15 +5,15 @@ import assert from 'node:assert/strict';
 import {
   HIGHEST_LEVEL,
   SETTINGS_DATABASE,
-} from '../../../src/core/logic/kv/model/format-constants.js';
-import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.js';
-import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { STORED_SETTINGS } from '../../../src/core/logic/redis-commands/model/stored-settings.js';
-import { takenCountOf } from '../../../src/core/logic/redis-commands/space/footprint.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { chunksOf, encodeEffects, RedisState, set } from '../kv/redis/redis-state.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import { NO_OBSERVER } from '../../../src/core/logic/kv/state-observer.ts';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import { STORED_SETTINGS } from '../../../src/core/logic/redis-commands/model/stored-settings.ts';
+import { takenCountOf } from '../../../src/core/logic/redis-commands/space/footprint.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { chunksOf, encodeEffects, RedisState, set } from '../kv/redis/redis-state.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const ROUND_COUNT = 60;
 /** The commands by their usual key. K stands for that key, O for any, V for a value and N for a digit. */

@@ -2,22 +2,22 @@
 
 import { expect, test } from 'vitest';
 
-import { DecodeFailure } from '../../../src/core/base/codec/decode-failure.js';
+import { DecodeFailure } from '../../../src/core/base/codec/decode-failure.ts';
 import {
   itemOf,
   NO_CONTENT,
   type Item,
-} from '../../../src/core/logic/kv/redis/collections/leaf.js';
-import { readEffects, sizeOfEffect } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { smallFormatOf } from '../../../src/core/logic/kv/redis/model/values.js';
-import { ENTRIES } from '../../../src/core/logic/kv/redis/stream/entry.js';
-import { idOf } from '../../../src/core/logic/kv/redis/stream/id.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { encodeEffects, randomEffect, set } from '../kv/redis/redis-state.js';
-import { LocalRedis, unitOf } from './local-redis.js';
-import { compareWithSingleEdits } from './net-comparison.js';
+} from '../../../src/core/logic/kv/redis/collections/leaf.ts';
+import { readEffects, sizeOfEffect } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { smallFormatOf } from '../../../src/core/logic/kv/redis/model/values.ts';
+import { ENTRIES } from '../../../src/core/logic/kv/redis/stream/entry.ts';
+import { idOf } from '../../../src/core/logic/kv/redis/stream/id.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { encodeEffects, randomEffect, set } from '../kv/redis/redis-state.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
+import { compareWithSingleEdits } from './net-comparison.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 100 }) }, (_, at) => at + 1);
 

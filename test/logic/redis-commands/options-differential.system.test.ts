@@ -1,13 +1,13 @@
 import { describe, test } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { eventsOfRedis, localEvents } from './differential/events.js';
-import { DELEX, DELIFEQ } from './differential/generators/conditional-deletes.js';
-import { NEWER_OPTIONS } from './differential/generators/newer-options.js';
-import { localExchange } from './differential/local-exchange.js';
-import { randomDialogue } from './differential/random-dialogue.js';
-import { LocalRedis } from './local-redis.js';
+import { sweep } from '../../support/sweep.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { eventsOfRedis, localEvents } from './differential/events.ts';
+import { DELEX, DELIFEQ } from './differential/generators/conditional-deletes.ts';
+import { NEWER_OPTIONS } from './differential/generators/newer-options.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { randomDialogue } from './differential/random-dialogue.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 5 }) }, (_, seed) => String(seed));
 

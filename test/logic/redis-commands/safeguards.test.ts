@@ -2,11 +2,11 @@
 
 import { expect, onTestFinished, test, vi } from 'vitest';
 
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { MIN_ID } from '../../../src/core/logic/kv/redis/stream/id.js';
-import { typeOfEdit } from '../../../src/core/logic/kv/redis/model/values.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { MIN_ID } from '../../../src/core/logic/kv/redis/stream/id.ts';
+import { typeOfEdit } from '../../../src/core/logic/kv/redis/model/values.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const OUT_OF_WORK = /^-ERR .*units of work/;
 

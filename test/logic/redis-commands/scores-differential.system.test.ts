@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 
-import { formatDouble } from '../../../src/core/logic/redis-commands/model/double.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import type { Command } from './differential/choices.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { localExchange } from './differential/local-exchange.js';
-import { LocalRedis } from './local-redis.js';
+import { formatDouble } from '../../../src/core/logic/redis-commands/model/double.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import type { Command } from './differential/choices.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const EDGES = `19.99 0.1 3.3 0.30000000000000004 200000000 100000000060000 3888153779537508
   14072108212911281 20190509102112650 4611686018427387904 4611686018427388928 1724183254088

@@ -2,13 +2,13 @@
 
 import { expect, test } from 'vitest';
 
-import { TABLE_SWAP_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import type { Command } from './differential/choices.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { localExchange } from './differential/local-exchange.js';
-import { LocalRedis } from './local-redis.js';
+import { TABLE_SWAP_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import type { Command } from './differential/choices.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const EDGES = `0 19.99 0.1 0.005 0.30000000000000004 2e8 1e14 1e15 1e17 1e21 1e22 1e23 5e22
   15947634569000323 9007199254740993 1798761600123456789 4611686018427387904 4611686018427388928

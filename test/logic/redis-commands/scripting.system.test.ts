@@ -2,16 +2,16 @@
 
 import { describe, expect, test } from 'vitest';
 
-import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
-import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { mutated, randomProgram } from '../lua/programs.js';
-import { IS_WHOLE_SWEEP } from '../../support/sweep.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import type { Exchange } from './differential/exchange.js';
-import { localExchange } from './differential/local-exchange.js';
-import { hasRedis7 } from './differential/real-redis.js';
-import { LocalRedis } from './local-redis.js';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.ts';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { mutated, randomProgram } from '../lua/programs.ts';
+import { IS_WHOLE_SWEEP } from '../../support/sweep.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import type { Exchange } from './differential/exchange.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { hasRedis7 } from './differential/real-redis.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const lines = (text: string): string[] => text.trim().split(/\n\s*/);
 const evalOf = (body: string): Arguments => ['EVAL', body, '1', 'k', 'first', '2'];

@@ -5,10 +5,10 @@ import { describe, expect, test } from 'vitest';
 import {
   checkScript,
   compileScript,
-} from '../../../src/core/logic/redis-commands/scripting/script.js';
-import { cachePerNode } from '../../../src/core/logic/redis-commands/scripting/compiled-scripts.js';
-import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../src/core/base/limits.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+} from '../../../src/core/logic/redis-commands/scripting/script.ts';
+import { cachePerNode } from '../../../src/core/logic/redis-commands/scripting/compiled-scripts.ts';
+import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../src/core/base/limits.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const sha1 = (text: string): string => createHash('sha1').update(text, 'latin1').digest('hex');
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;

@@ -1,6 +1,6 @@
 /** A seeded load for a cache, whose keys have a Zipf distribution. */
 
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 export interface Cache {
   /** Returns whether each key exists. */

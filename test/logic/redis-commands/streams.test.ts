@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_STREAM_ENTRY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { LocalRedis, unitOf } from './local-redis.js';
+import { MAX_STREAM_ENTRY_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { MAX_VALUE_BYTES } from '../../../src/core/base/limits.ts';
+import { LocalRedis, unitOf } from './local-redis.ts';
 
 const words = (text: string) => text.split(' ');
 const READ_GROUP = words('XREADGROUP GROUP g ann BLOCK 0 STREAMS s >');

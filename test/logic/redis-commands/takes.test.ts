@@ -2,10 +2,10 @@
 
 import { expect, test } from 'vitest';
 
-import { idCandidatesIn, jobIdsOf } from '../../../src/core/logic/redis-commands/space/job-ids.js';
-import { OlderCredits } from '../../../src/core/logic/redis-commands/space/older-credits.js';
-import { Takes } from '../../../src/core/logic/redis-commands/space/takes.js';
-import { sweep } from '../../support/sweep.js';
+import { idCandidatesIn, jobIdsOf } from '../../../src/core/logic/redis-commands/space/job-ids.ts';
+import { OlderCredits } from '../../../src/core/logic/redis-commands/space/older-credits.ts';
+import { Takes } from '../../../src/core/logic/redis-commands/space/takes.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const ID = 'b4a577edbccf1d805744efa9';
 const RETRY = { ids: [ID], minCount: 1, sizeBytes: 3_000, isRequeue: false };

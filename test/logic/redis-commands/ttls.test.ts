@@ -1,25 +1,25 @@
 import { describe, expect, test } from 'vitest';
 
-import { ByteReader } from '../../../src/core/base/codec/byte-reader.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { ttlOfText } from '../../../src/core/tools/formats/record.js';
-import { Digest } from '../../../src/core/logic/kv/digest.js';
-import { splitPart } from '../../../src/core/logic/kv/frozen-state.js';
-import type { KvApplication } from '../../../src/core/logic/kv/kv-application.js';
+import { ByteReader } from '../../../src/core/base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { ttlOfText } from '../../../src/core/tools/formats/record.ts';
+import { Digest } from '../../../src/core/logic/kv/digest.ts';
+import { splitPart } from '../../../src/core/logic/kv/frozen-state.ts';
+import type { KvApplication } from '../../../src/core/logic/kv/kv-application.ts';
 import {
   LARGE_DATA_LEVEL,
   MAX_LONG_TTL_MS,
   MAX_TTL_MS,
-} from '../../../src/core/logic/kv/model/format-constants.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
 import {
   checkOperation,
   levelOf,
   readOperation,
   writeOperation,
   type Statement,
-} from '../../../src/core/logic/kv/operations/index.js';
-import { decodeChunk, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
-import { LocalRedis } from './local-redis.js';
+} from '../../../src/core/logic/kv/operations/index.ts';
+import { decodeChunk, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const AT = 1_800_000_600_123;
 const YEAR_MS = 365 * 86_400_000;

@@ -2,17 +2,17 @@
 
 import { describe, test } from 'vitest';
 
-import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
-import { sweep } from '../../support/sweep.js';
-import type { Generator } from './differential/choices.js';
-import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.js';
-import { eventsOfRedis, localEvents } from './differential/events.js';
-import { GEO } from './differential/generators/geo.js';
-import { HYPERLOGLOGS } from './differential/generators/hyperloglogs.js';
-import { localExchange } from './differential/local-exchange.js';
-import { randomDialogue } from './differential/random-dialogue.js';
-import { hasRedis7 } from './differential/real-redis.js';
-import { LocalRedis } from './local-redis.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.ts';
+import { sweep } from '../../support/sweep.ts';
+import type { Generator } from './differential/choices.ts';
+import { expectRepliesOfRedis, FIXED_START_MS } from './differential/compare.ts';
+import { eventsOfRedis, localEvents } from './differential/events.ts';
+import { GEO } from './differential/generators/geo.ts';
+import { HYPERLOGLOGS } from './differential/generators/hyperloglogs.ts';
+import { localExchange } from './differential/local-exchange.ts';
+import { randomDialogue } from './differential/random-dialogue.ts';
+import { hasRedis7 } from './differential/real-redis.ts';
+import { LocalRedis } from './local-redis.ts';
 
 const LIVE_SEEDS = Array.from({ length: sweep({ part: 0, whole: 10 }) }, (_, seed) => seed);
 

@@ -2,16 +2,16 @@
 
 import * as fc from 'fast-check';
 
-import type { Offer } from '../../../src/core/logic/kv/model/access.js';
-import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
-import type { OperationReply } from '../../../src/core/logic/kv/operations/replies.js';
-import type { Announcement } from '../../../src/core/logic/wire/announcement-codec.js';
+import type { Offer } from '../../../src/core/logic/kv/model/access.ts';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.ts';
+import type { OperationReply } from '../../../src/core/logic/kv/operations/replies.ts';
+import type { Announcement } from '../../../src/core/logic/wire/announcement-codec.ts';
 import {
   BACKUP_KINDS,
   type ClientRequestBody,
   type ServerReplyBody,
-} from '../../../src/core/logic/wire/client-messages.js';
-import { changeAt } from '../../support/kept-run.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
+import { changeAt } from '../../support/kept-run.ts';
 
 const uint = fc.maxSafeNat();
 const pid = fc.integer({ min: 1, max: 2 ** 32 - 1 });

@@ -7,14 +7,14 @@ import {
   type Command,
   type CommandReply,
   type OperationReply,
-} from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type { VersionedValue, Value } from '../../../src/core/logic/kv/model/value.js';
-import type { Membership } from '../../../src/core/base/membership.js';
-import { MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
-import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { ERROR_IDS } from '../../../src/core/base/errors.js';
+} from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { VersionedValue, Value } from '../../../src/core/logic/kv/model/value.ts';
+import type { Membership } from '../../../src/core/base/membership.ts';
+import { MAX_KEY_BYTES, MAX_PID, MAX_SCAN_LIMIT } from '../../../src/core/base/limits.ts';
+import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { ERROR_IDS } from '../../../src/core/base/errors.ts';
 import type {
   ClientRequest,
   ClientRequestBody,
@@ -25,8 +25,8 @@ import type {
   ScanRange,
   ServerReply,
   ServerReplyBody,
-} from '../../../src/core/logic/wire/index.js';
-import { accessReply, accessRequest, accessResponse } from './access-arbitraries.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { accessReply, accessRequest, accessResponse } from './access-arbitraries.ts';
 
 export const bytes = (constraints?: fc.IntArrayConstraints): fc.Arbitrary<Uint8Array> =>
   fc.uint8Array(constraints).map((array) => new Uint8Array(array));

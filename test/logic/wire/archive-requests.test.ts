@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import * as wire from '../../../src/core/logic/wire/index.js';
-import { bodyOf, valueOf } from './frames.js';
+import * as wire from '../../../src/core/logic/wire/index.ts';
+import { bodyOf, valueOf } from './frames.ts';
 
 it.each<[wire.ClientRequestBody, string]>([
   [{ kind: 'logPage', fromIdx: 3, toIdx: 5 }, '2a0305'],

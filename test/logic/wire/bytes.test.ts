@@ -8,16 +8,16 @@ import { crc32 as nativeCrc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { ByteReader } from '../../../src/core/logic/wire/index.js';
+import type { ByteReader } from '../../../src/core/logic/wire/index.ts';
 import {
   ByteWriter,
   checkChecksum,
   crc32,
   crc32OfRange,
   decodeAll,
-} from '../../../src/core/logic/wire/index.js';
-import { bytes, text, u64, uint } from './arbitraries.js';
-import { valueOf } from './frames.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { bytes, text, u64, uint } from './arbitraries.ts';
+import { valueOf } from './frames.ts';
 
 function write(fill: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter(new Uint8Array(1));

@@ -8,7 +8,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-const loadChecksum = () => import('../../../src/core/base/codec/checksum.js');
+const loadChecksum = () => import('../../../src/core/base/codec/checksum.ts');
 
 describe('the checksum', () => {
   it('passes its own check when it is loaded', async () => {

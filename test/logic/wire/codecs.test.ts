@@ -22,11 +22,11 @@ import {
   encodePeerMessage,
   encodeServerReply,
   WrittenEntries,
-} from '../../../src/core/logic/wire/index.js';
-import type { Decoded } from '../../../src/core/logic/wire/index.js';
-import * as arbitrary from './arbitraries.js';
-import { bodyOf, valueOf } from './frames.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../src/core/logic/wire/index.ts';
+import type { Decoded } from '../../../src/core/logic/wire/index.ts';
+import * as arbitrary from './arbitraries.ts';
+import { bodyOf, valueOf } from './frames.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const RUNS = sweep({ part: 150, whole: 400 });
 

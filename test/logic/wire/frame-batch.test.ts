@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { MAX_CLIENT_FRAME_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_CLIENT_FRAME_BYTES } from '../../../src/core/base/limits.ts';
 import {
   clientRequestBatch,
   decodeClientRequests,
@@ -15,9 +15,9 @@ import {
   FrameReader,
   MAX_ITEMS_PER_FRAME,
   type ClientRequest,
-} from '../../../src/core/logic/wire/index.js';
-import { clientRequest } from './arbitraries.js';
-import { bodyOf, forge, join, readAll } from './frames.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { clientRequest } from './arbitraries.ts';
+import { bodyOf, forge, join, readAll } from './frames.ts';
 
 function put(id: number, sizeBytes: number): ClientRequest {
   const value = { kind: 'bytes', value: new Uint8Array(sizeBytes).fill(id) } as const;

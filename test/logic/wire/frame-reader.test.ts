@@ -6,10 +6,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 
-import { encodePeerMessage, FrameReader } from '../../../src/core/logic/wire/index.js';
-import { peerMessage } from './arbitraries.js';
-import type { ForgedHeader } from './frames.js';
-import { bodyOf, cut, forge, join, readAll } from './frames.js';
+import { encodePeerMessage, FrameReader } from '../../../src/core/logic/wire/index.ts';
+import { peerMessage } from './arbitraries.ts';
+import type { ForgedHeader } from './frames.ts';
+import { bodyOf, cut, forge, join, readAll } from './frames.ts';
 
 const LIMIT = 1 << 20;
 

@@ -5,8 +5,8 @@
 
 import { crc32 } from 'node:zlib';
 
-import type { Decoded, FrameResult } from '../../../src/core/logic/wire/index.js';
-import { type FrameReader } from '../../../src/core/logic/wire/index.js';
+import type { Decoded, FrameResult } from '../../../src/core/logic/wire/index.ts';
+import { type FrameReader } from '../../../src/core/logic/wire/index.ts';
 
 export function bodyOf(frame: Uint8Array): Uint8Array {
   return frame.subarray(12, frame.length - 4);

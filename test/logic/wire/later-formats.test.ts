@@ -8,7 +8,7 @@ import {
   CHUNK_HEADER_BYTES,
   decodeChunk,
   SnapshotEncoder,
-} from '../../../src/core/logic/wire/snapshot-codec.js';
+} from '../../../src/core/logic/wire/snapshot-codec.ts';
 
 const KIND_AT = 4;
 const LAYOUT_AT = 20;

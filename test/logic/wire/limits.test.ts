@@ -5,15 +5,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { type ClientCommand, type Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
+import { type ClientCommand, type Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
 import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_KEY_BYTES,
   MAX_KEYS_PER_DELETE,
   MAX_VALUE_BYTES,
-} from '../../../src/core/base/limits.js';
+} from '../../../src/core/base/limits.ts';
 import {
   decodeClientRequest,
   decodeClientRequests,
@@ -26,10 +26,10 @@ import {
   encodeServerReply,
   FrameReader,
   peekPeerSender,
-} from '../../../src/core/logic/wire/index.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { writeRequest } from '../../../src/core/logic/wire/client-request-codec.js';
-import { bodyOf, join, readAll, valueOf } from './frames.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { writeRequest } from '../../../src/core/logic/wire/client-request-codec.ts';
+import { bodyOf, join, readAll, valueOf } from './frames.ts';
 
 const request = (operation: Operation): ClientCommand => ({
   kind: 'request',

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { decodeAlive, encodeAlive } from '../../../src/core/logic/wire/alive-codec.js';
-import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/logic/wire/frame.js';
-import { decodePskReply, encodePskReply } from '../../../src/core/logic/wire/psk-codec.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { decodeAlive, encodeAlive } from '../../../src/core/logic/wire/alive-codec.ts';
+import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/logic/wire/frame.ts';
+import { decodePskReply, encodePskReply } from '../../../src/core/logic/wire/psk-codec.ts';
 
 const bodyOf = (frame: Uint8Array): Uint8Array =>
   frame.slice(FRAME_HEADER_BYTES, -FRAME_TRAILER_BYTES);

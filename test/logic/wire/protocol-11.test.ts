@@ -2,13 +2,13 @@
 
 import { expect, it } from 'vitest';
 
-import { uploadIdOf, uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import * as results from '../../../src/core/logic/redis-commands/batch/results.js';
-import { busyNoticeIn, busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.js';
-import type { ClockMessage } from '../../../src/core/logic/wire/clock-codec.js';
-import * as wire from '../../../src/core/logic/wire/index.js';
-import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
-import { readRoot } from '../../style/sources.js';
+import { uploadIdOf, uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import * as results from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { busyNoticeIn, busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.ts';
+import type { ClockMessage } from '../../../src/core/logic/wire/clock-codec.ts';
+import * as wire from '../../../src/core/logic/wire/index.ts';
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.ts';
+import { readRoot } from '../../style/sources.ts';
 import {
   decodeReply,
   event,
@@ -18,7 +18,7 @@ import {
   unit,
   written,
   type Sample,
-} from './protocol-samples.js';
+} from './protocol-samples.ts';
 
 const WALL_MS = 1_800_000_000_000;
 const READING = { ballot: { configurationId: 4, n: 7, priority: 2, pid: 3 }, logMs: 5_000 };

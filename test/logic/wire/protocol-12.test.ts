@@ -2,12 +2,12 @@
 
 import { expect, it } from 'vitest';
 
-import { UNLISTED_CHANGES } from '../../../src/core/logic/redis-commands/batch/events.js';
-import * as results from '../../../src/core/logic/redis-commands/batch/results.js';
-import { FRAME_KIND } from '../../../src/core/logic/wire/index.js';
-import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
-import { readRoot } from '../../style/sources.js';
-import { event, relay, request, unit, written, type Sample } from './protocol-samples.js';
+import { UNLISTED_CHANGES } from '../../../src/core/logic/redis-commands/batch/events.ts';
+import * as results from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { FRAME_KIND } from '../../../src/core/logic/wire/index.ts';
+import type { GatewayReport } from '../../../src/core/logic/wire/node-status.ts';
+import { readRoot } from '../../style/sources.ts';
+import { event, relay, request, unit, written, type Sample } from './protocol-samples.ts';
 
 const WALL_MS = 1_800_000_000_000;
 const FIGURES = {

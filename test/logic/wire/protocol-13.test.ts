@@ -5,27 +5,27 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeAll } from '../../../src/core/base/codec/decoded.js';
-import * as renewal from '../../../src/core/io/certificates/renewal.js';
-import * as founding from '../../../src/core/io/founding/index.js';
-import { PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
-import { accessStateField, type AccessState } from '../../../src/core/logic/kv/model/access.js';
-import type { AuthorityState } from '../../../src/core/logic/kv/model/authority.js';
-import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
+import { decodeAll } from '../../../src/core/base/codec/decoded.ts';
+import * as renewal from '../../../src/core/io/certificates/renewal.ts';
+import * as founding from '../../../src/core/io/founding/index.ts';
+import { PORT_SERVICES } from '../../../src/core/io/port-services/index.ts';
+import { accessStateField, type AccessState } from '../../../src/core/logic/kv/model/access.ts';
+import type { AuthorityState } from '../../../src/core/logic/kv/model/authority.ts';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import { flusherOf, flushNoteOf } from '../../../src/core/logic/kv/redis/flush-note.js';
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { decodeZoneNotice, encodeZoneNotice } from '../../../src/core/logic/wire/zone-codec.js';
-import { readRoot } from '../../style/sources.js';
-import { encodeEffects } from '../kv/redis/redis-state.js';
-import { LocalRedis } from '../redis-commands/local-redis.js';
-import { bodyOf, valueOf } from './frames.js';
-import { reply, request, written, type Sample } from './protocol-samples.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import { flusherOf, flushNoteOf } from '../../../src/core/logic/kv/redis/flush-note.ts';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { decodeZoneNotice, encodeZoneNotice } from '../../../src/core/logic/wire/zone-codec.ts';
+import { readRoot } from '../../style/sources.ts';
+import { encodeEffects } from '../kv/redis/redis-state.ts';
+import { LocalRedis } from '../redis-commands/local-redis.ts';
+import { bodyOf, valueOf } from './frames.ts';
+import { reply, request, written, type Sample } from './protocol-samples.ts';
 
 const WALL_MS = 1_800_000_000_000;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';

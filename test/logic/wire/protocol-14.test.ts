@@ -2,14 +2,14 @@
 
 import { expect, it } from 'vitest';
 
-import { MAX_CLAIMED_LOGIN_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_CLAIMED_LOGIN_BYTES } from '../../../src/core/base/limits.ts';
 import {
   decodeLoginClaim,
   encodeLoginClaim,
-} from '../../../src/core/logic/wire/login-claim-codec.js';
-import { readRoot } from '../../style/sources.js';
-import { bodyOf, valueOf } from './frames.js';
-import { request } from './protocol-samples.js';
+} from '../../../src/core/logic/wire/login-claim-codec.ts';
+import { readRoot } from '../../style/sources.ts';
+import { bodyOf, valueOf } from './frames.ts';
+import { request } from './protocol-samples.ts';
 
 function recorded(name: string): string {
   return new RegExp(`^${name} (.*)$`, 'm').exec(readRoot('test/fixtures/protocol-14.txt'))![1]!;

@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { FRAME_KIND } from '../../../src/core/logic/wire/index.js';
-import { readRoot } from '../../style/sources.js';
-import { relay, request } from './protocol-samples.js';
+import { FRAME_KIND } from '../../../src/core/logic/wire/index.ts';
+import { readRoot } from '../../style/sources.ts';
+import { relay, request } from './protocol-samples.ts';
 
 function recorded(name: string): string {
   return new RegExp(`^${name} (.*)$`, 'm').exec(readRoot('test/fixtures/protocol-15.txt'))![1]!;

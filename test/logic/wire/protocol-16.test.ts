@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { encodeHelloReply } from '../../../src/core/logic/wire/handshake-codec.js';
-import { readRoot } from '../../style/sources.js';
-import { bodyOf } from './frames.js';
-import { reply, request } from './protocol-samples.js';
+import { encodeHelloReply } from '../../../src/core/logic/wire/handshake-codec.ts';
+import { readRoot } from '../../style/sources.ts';
+import { bodyOf } from './frames.ts';
+import { reply, request } from './protocol-samples.ts';
 
 const ballot = 'c2.n7.p0@3';
 const bytes = Uint8Array.of(1, 2, 3);

@@ -5,10 +5,10 @@ import { expect, it } from 'vitest';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../src/core/logic/wire/announcement-codec.js';
-import * as wire from '../../../src/core/logic/wire/index.js';
-import { readRoot } from '../../style/sources.js';
-import { bodyOf, valueOf } from './frames.js';
+} from '../../../src/core/logic/wire/announcement-codec.ts';
+import * as wire from '../../../src/core/logic/wire/index.ts';
+import { readRoot } from '../../style/sources.ts';
+import { bodyOf, valueOf } from './frames.ts';
 
 const { FRAME_KIND } = wire;
 

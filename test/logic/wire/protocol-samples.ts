@@ -1,16 +1,16 @@
 /** Builds the samples that are compared with the recorded bytes of a protocol version. */
 
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
 import {
   allowHeldReply,
   BatchReader,
   encodeBatch,
   type Unit,
-} from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { decodeEvents, writeEvent } from '../../../src/core/logic/redis-commands/batch/events.js';
-import * as wire from '../../../src/core/logic/wire/index.js';
-import type { RelayFrameKind, SideMessage } from '../../../src/core/logic/wire/relay-codec.js';
-import { bodyOf, valueOf } from './frames.js';
+} from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import { decodeEvents, writeEvent } from '../../../src/core/logic/redis-commands/batch/events.ts';
+import * as wire from '../../../src/core/logic/wire/index.ts';
+import type { RelayFrameKind, SideMessage } from '../../../src/core/logic/wire/relay-codec.ts';
+import { bodyOf, valueOf } from './frames.ts';
 
 /** A value, the bytes that this version encodes for it, and its decoder. */
 export interface Sample {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { readRecurringString } from '../../../src/core/base/codec/recent-strings.js';
+import { readRecurringString } from '../../../src/core/base/codec/recent-strings.ts';
 
 it('a recurring string equals its bytes, also after strings that differ only at the start', async () => {
   const head = fc.uint8Array({ maxLength: 3, min: 253 });

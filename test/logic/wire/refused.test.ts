@@ -6,14 +6,14 @@
 import { crc32 as nativeCrc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 
-import { crc32, crc32OfRange } from '../../../src/core/base/codec/checksum.js';
+import { crc32, crc32OfRange } from '../../../src/core/base/codec/checksum.ts';
 import {
   decodeCommand,
   encodeClientRequest,
   encodePeerMessage,
-} from '../../../src/core/logic/wire/index.js';
-import { utf8ByteLength } from '../../../src/core/base/text.js';
-import { readUtf8, writeUtf8 } from '../../../src/core/base/codec/utf8.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { utf8ByteLength } from '../../../src/core/base/text.ts';
+import { readUtf8, writeUtf8 } from '../../../src/core/base/codec/utf8.ts';
 
 describe('a command that is refused (N10)', () => {
   const request = (...operation: number[]): number[] => [3, 1, 1, ...operation];

@@ -13,8 +13,8 @@ import {
   type ClientRequest,
   type RelayFrameKind,
   type SideMessage,
-} from '../../../src/core/logic/wire/index.js';
-import { MAX_PEER_FRAME_BYTES } from '../../../src/core/base/limits.js';
+} from '../../../src/core/logic/wire/index.ts';
+import { MAX_PEER_FRAME_BYTES } from '../../../src/core/base/limits.ts';
 
 const KINDS: readonly RelayFrameKind[] = [
   ...[FRAME_KIND.relayedRequest, FRAME_KIND.relayedReply],

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { DECLARATIONS } from '../../../src/core/logic/kv/operations/index.js';
-import { REQUESTS } from '../../../src/core/logic/wire/requests.js';
-import { REPLIES } from '../../../src/core/logic/wire/server-reply-codec.js';
+import { DECLARATIONS } from '../../../src/core/logic/kv/operations/index.ts';
+import { REQUESTS } from '../../../src/core/logic/wire/requests.ts';
+import { REPLIES } from '../../../src/core/logic/wire/server-reply-codec.ts';
 
 const RELAY_MARKER = 8;
 

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { SlabCopies } from '../../../src/core/base/codec/slab-copies.js';
+import { SlabCopies } from '../../../src/core/base/codec/slab-copies.ts';
 
 const SLAB_BYTES = 64 * 1024;
 

@@ -5,9 +5,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodePeerMessage, encodePeerMessage } from '../../../src/core/logic/wire/index.js';
-import { fuzzFrames } from '../../fuzz/fuzz-frames.js';
-import { bodyOf, join } from './frames.js';
+import { decodePeerMessage, encodePeerMessage } from '../../../src/core/logic/wire/index.ts';
+import { fuzzFrames } from '../../fuzz/fuzz-frames.ts';
+import { bodyOf, join } from './frames.ts';
 
 describe('decoding is total', () => {
   it('N5, N10: 20,000 mutated frames give a value or a typed error', async () => {

@@ -2,15 +2,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
-import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.ts';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
 import {
   abandonMembers,
   checkAbandonment,
   type ManagedCluster,
-} from '../../../src/core/management/admin/index.js';
-import { planAbandonment } from '../../../src/core/management/admin/members/abandon-plan.js';
-import { answersOf, configurationOf } from '../../support/abandonment.js';
+} from '../../../src/core/management/admin/index.ts';
+import { planAbandonment } from '../../../src/core/management/admin/members/abandon-plan.ts';
+import { answersOf, configurationOf } from '../../support/abandonment.ts';
 
 const FOUR = configurationOf([1, 2, 3, 4]);
 const TWO = configurationOf([3, 4], 2);

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { ApplyWatch } from '../../../src/core/management/admin/members/apply-watch.js';
+import { ApplyWatch } from '../../../src/core/management/admin/members/apply-watch.ts';
 
 it('a new node counts as behind until it has applied what was decided at the previous poll', () => {
   const watch = new ApplyWatch();

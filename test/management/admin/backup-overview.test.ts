@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { renderAll } from '../../../src/core/base/advice/index.js';
-import { summarizeArchives } from '../../../src/core/logic/wire/archive-summary.js';
-import type { ReportedArchive } from '../../../src/core/logic/wire/node-status.js';
-import { backupNotes, type ClusterStatus } from '../../../src/core/management/admin/index.js';
-import { allSay, three } from '../../support/finding-examples.js';
+import { renderAll } from '../../../src/core/base/advice/index.ts';
+import { summarizeArchives } from '../../../src/core/logic/wire/archive-summary.ts';
+import type { ReportedArchive } from '../../../src/core/logic/wire/node-status.ts';
+import { backupNotes, type ClusterStatus } from '../../../src/core/management/admin/index.ts';
+import { allSay, three } from '../../support/finding-examples.ts';
 
 function notesOf(status: ClusterStatus): string {
   return renderAll(backupNotes(status)).join('\n');

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import {
   changeMembers,
   type NodeProvisioner,
-} from '../../../src/core/management/admin/members/change-members.js';
-import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
-import { NodeContact } from '../../../src/core/management/admin/nodes/node-contact.js';
-import type { SendOptions } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
+} from '../../../src/core/management/admin/members/change-members.ts';
+import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.ts';
+import { NodeContact } from '../../../src/core/management/admin/nodes/node-contact.ts';
+import type { SendOptions } from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.ts';
 
 const configuration = { configurationId: 1, members: [1, 2, 3], sinceIdx: 0, lastPid: 3 };
 

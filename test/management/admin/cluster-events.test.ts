@@ -1,17 +1,17 @@
 /** The events between two polls of a cluster, as the lines that `top` prints. */
 
 import { describe, expect, it } from 'vitest';
-import { timedLine } from '../../../src/cli/views/event-lines.js';
-import { describeEvent } from '../../../src/core/management/admin/events/describe-events.js';
-import { drawTop, sparkline } from '../../../src/cli/views/draw-top.js';
+import { timedLine } from '../../../src/cli/views/event-lines.ts';
+import { describeEvent } from '../../../src/core/management/admin/events/describe-events.ts';
+import { drawTop, sparkline } from '../../../src/cli/views/draw-top.ts';
 import {
   decidedPerSecond,
   eventsBetween,
   historyAfter,
   NO_HISTORY,
-} from '../../../src/core/management/admin/events/cluster-events.js';
-import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
-import { labPicture, labStatus, labSummary, type Lab } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/events/cluster-events.ts';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.ts';
+import { labPicture, labStatus, labSummary, type Lab } from '../../support/lab-status.ts';
 
 function events(before: Lab, after: Lab): string[] {
   return eventsBetween(labPicture(before), labPicture(after)).map(describeEvent);

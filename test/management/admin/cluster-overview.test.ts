@@ -5,11 +5,11 @@ import {
   compareShown,
   overviewOf,
   type ClusterOverview,
-} from '../../../src/core/management/admin/status/cluster-overview.js';
-import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
-import { formatBallot, parseBallot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { LinkStatus } from '../../../src/core/logic/wire/node-status.js';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/status/cluster-overview.ts';
+import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.ts';
+import { formatBallot, parseBallot } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { LinkStatus } from '../../../src/core/logic/wire/node-status.ts';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.ts';
 
 /** The pids that reach a quorum. */
 function connected(lab: Lab): number[] {

@@ -8,7 +8,7 @@ import {
   DigestBook,
   nextDigestIdx,
   type DigestStatus,
-} from '../../../src/core/management/admin/status/compare-states.js';
+} from '../../../src/core/management/admin/status/compare-states.ts';
 
 interface Given {
   readonly at?: number;

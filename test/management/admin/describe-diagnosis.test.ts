@@ -1,8 +1,8 @@
 /** The one-sentence diagnosis of a cluster, with a test for each case of the table. */
 
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.js';
-import { labPicture, labSummary, type Lab } from '../../support/lab-status.js';
+import { diagnose } from '../../../src/core/management/admin/diagnosis/diagnosis.ts';
+import { labPicture, labSummary, type Lab } from '../../support/lab-status.ts';
 
 const fiveStar = ['1-2', '1-3', '1-5', '2-3', '2-5', '3-5'];
 

@@ -6,10 +6,10 @@ import {
   CONDITIONS,
   type Condition,
   type FindingId,
-} from '../../../src/core/management/admin/findings/conditions.js';
-import { findingsOf } from '../../../src/core/management/admin/index.js';
-import { readRoot } from '../../style/sources.js';
-import { EXAMPLES } from '../../support/finding-examples.js';
+} from '../../../src/core/management/admin/findings/conditions.ts';
+import { findingsOf } from '../../../src/core/management/admin/index.ts';
+import { readRoot } from '../../style/sources.ts';
+import { EXAMPLES } from '../../support/finding-examples.ts';
 
 const HEAD = `# Findings
 

@@ -4,27 +4,27 @@ import { readFileSync } from 'node:fs';
 
 import { describe, expect, it } from 'vitest';
 
-import { healthError } from '../../../src/cli/views/render-status.js';
-import { renderWhy } from '../../../src/cli/views/render-why.js';
-import { partsOf, renderAll } from '../../../src/core/base/advice/index.js';
-import { warningOf, type NodeCondition } from '../../../src/core/logic/wire/node-conditions.js';
+import { healthError } from '../../../src/cli/views/render-status.ts';
+import { renderWhy } from '../../../src/cli/views/render-why.ts';
+import { partsOf, renderAll } from '../../../src/core/base/advice/index.ts';
+import { warningOf, type NodeCondition } from '../../../src/core/logic/wire/node-conditions.ts';
 import {
   CONDITIONS,
   type Condition,
-} from '../../../src/core/management/admin/findings/conditions.js';
-import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.js';
+} from '../../../src/core/management/admin/findings/conditions.ts';
+import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.ts';
 import {
   findingsOf,
   sentenceOn,
   statusToJson,
   type ClusterStatus,
   type ManagedCluster,
-} from '../../../src/core/management/admin/index.js';
-import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
-import { describeAnswers } from '../../../src/core/management/admin/status/cluster-status.js';
-import { Scenes } from '../../../src/core/services/dashboard/scenes.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { healthOf } from '../../../src/page/draw/health.js';
+} from '../../../src/core/management/admin/index.ts';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.ts';
+import { describeAnswers } from '../../../src/core/management/admin/status/cluster-status.ts';
+import { Scenes } from '../../../src/core/services/dashboard/scenes.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { healthOf } from '../../../src/page/draw/health.ts';
 import {
   allSay,
   DAY_MS,
@@ -34,8 +34,8 @@ import {
   three,
   withGateway,
   withStore,
-} from '../../support/finding-examples.js';
-import { labStatus } from '../../support/lab-status.js';
+} from '../../support/finding-examples.ts';
+import { labStatus } from '../../support/lab-status.ts';
 
 const idsOf = (status: ClusterStatus) => findingsOf(status).map(({ id }) => id);
 

@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { hostNames } from '../../../src/core/management/admin/nodes/host-names.js';
-import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
-import { requireNode, resolveNode } from '../../../src/core/management/admin/nodes/named-nodes.js';
-import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.js';
+import { hostNames } from '../../../src/core/management/admin/nodes/host-names.ts';
+import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.ts';
+import { requireNode, resolveNode } from '../../../src/core/management/admin/nodes/named-nodes.ts';
+import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.ts';
 import {
   describeSilence,
   waitNotice,
-} from '../../../src/core/management/admin/nodes/wait-notice.js';
+} from '../../../src/core/management/admin/nodes/wait-notice.ts';
 
 type Addresses = Readonly<Record<number, string | undefined>>;
 

@@ -7,9 +7,9 @@ import {
   withoutExpired,
   withoutFaults,
   withResets,
-} from '../../../src/core/management/admin/faults/link-changes.js';
-import { NO_LINKS } from '../../../src/core/io/config/links-file.js';
-import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
+} from '../../../src/core/management/admin/faults/link-changes.ts';
+import { NO_LINKS } from '../../../src/core/io/config/links-file.ts';
+import { CUT, NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
 
 const links = [{ from: 1, to: 2 }];
 const [link] = links;

@@ -10,12 +10,12 @@ import {
   parseLinkSpec,
   parseLinkSpecs,
   type DirectedLink,
-} from '../../../src/core/management/admin/faults/link-spec.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
+} from '../../../src/core/management/admin/faults/link-spec.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
 import {
   parseScenario,
   planScenario,
-} from '../../../src/core/management/admin/faults/scenario-plan.js';
+} from '../../../src/core/management/admin/faults/scenario-plan.ts';
 
 function keys(links: readonly DirectedLink[]): string {
   return links.map(linkKey).join(' ');

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { moveLeader } from '../../../src/core/management/admin/members/move-leader.js';
-import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
-import type { SendOptions } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { moveLeader } from '../../../src/core/management/admin/members/move-leader.ts';
+import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.ts';
+import type { SendOptions } from '../../../src/core/runtime/client/index.ts';
 
 /**
  * Three nodes, of which the first leads and reports its first handover as failed. `leaderAfter` leads

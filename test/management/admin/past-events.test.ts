@@ -1,11 +1,11 @@
 /** Past events, reconstructed from the logs of the nodes. */
 
 import { describe, expect, it } from 'vitest';
-import { renderPast } from '../../../src/cli/views/event-lines.js';
-import { parseLogLine } from '../../../src/cli/views/render-log-line.js';
-import { describePastEvent } from '../../../src/core/management/admin/events/describe-events.js';
-import { pastEventsOf } from '../../../src/core/management/admin/events/past-events.js';
-import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.js';
+import { renderPast } from '../../../src/cli/views/event-lines.ts';
+import { parseLogLine } from '../../../src/cli/views/render-log-line.ts';
+import { describePastEvent } from '../../../src/core/management/admin/events/describe-events.ts';
+import { pastEventsOf } from '../../../src/core/management/admin/events/past-events.ts';
+import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
 
 const START_MS = Date.parse('2026-01-01T00:00:00.000Z');
 

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { quorumLossOf } from '../../../src/core/management/admin/status/quorum-loss.js';
-import { labStatus, type Lab } from '../../support/lab-status.js';
+import { quorumLossOf } from '../../../src/core/management/admin/status/quorum-loss.ts';
+import { labStatus, type Lab } from '../../support/lab-status.ts';
 
 const lossOf = (lab: Partial<Lab>, stopped = [2]) =>
   quorumLossOf(labStatus({ nodes: 3, leader: 3, ...lab }), stopped, 1_204);

@@ -2,15 +2,15 @@
 
 import { expect, it } from 'vitest';
 
-import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
+import type { GatewayReport } from '../../../src/core/logic/wire/node-status.ts';
 import {
   describeGateway,
   gatewaysOf,
-} from '../../../src/core/management/admin/status/gateway-overview.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
-import { nodeStatus } from '../../../src/core/runtime/client/results.js';
-import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
-import { labFindings } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/status/gateway-overview.ts';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
+import { nodeStatus } from '../../../src/core/runtime/client/results.ts';
+import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.ts';
+import { labFindings } from '../../support/lab-status.ts';
 
 const DAY_MS = 86_400_000;
 const HOSTILE = ['h\u001b]0;title\u0007', 'h\nFORGED', 'h\rFORGED', 'h\u009b2J', 'h\u202e', 'h\t'];

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { retiringEndsFor } from '../../../src/core/management/admin/index.js';
+import { retiringEndsFor } from '../../../src/core/management/admin/index.ts';
 
 const RETIRES = { predecessors: ['old'], retires: ['old'] };
 const CANNOT = { predecessors: ['old'], retires: [] };

@@ -3,12 +3,12 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-import { findLeader } from '../../../src/core/management/admin/nodes/find-leader.js';
-import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.js';
-import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { membershipOf } from '../../../src/core/base/membership.js';
-import { labStatus, type Lab } from '../../support/lab-status.js';
+import { findLeader } from '../../../src/core/management/admin/nodes/find-leader.ts';
+import type { ManagedCluster } from '../../../src/core/management/admin/nodes/managed-cluster.ts';
+import { resolveSelectors } from '../../../src/core/management/admin/nodes/selectors.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { membershipOf } from '../../../src/core/base/membership.ts';
+import { labStatus, type Lab } from '../../support/lab-status.ts';
 
 /** Each node lets its first request time out, and then reports the state of `lab`. */
 function slowCluster(lab: Lab): ManagedCluster {

@@ -2,22 +2,22 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { renderWhy } from '../../../src/cli/views/render-why.js';
+import { renderWhy } from '../../../src/cli/views/render-why.ts';
 import {
   sentenceOn,
   statusToJson,
-} from '../../../src/core/management/admin/findings/status-json.js';
-import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.js';
-import { blockedWritesError } from '../../../src/core/management/admin/findings/findings.js';
-import { eventsBetween } from '../../../src/core/management/admin/events/cluster-events.js';
+} from '../../../src/core/management/admin/findings/status-json.ts';
+import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.ts';
+import { blockedWritesError } from '../../../src/core/management/admin/findings/findings.ts';
+import { eventsBetween } from '../../../src/core/management/admin/events/cluster-events.ts';
 import {
   describeEvent,
   describePastEvent,
-} from '../../../src/core/management/admin/events/describe-events.js';
-import { pastEventsOf } from '../../../src/core/management/admin/events/past-events.js';
-import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.js';
-import type { LinkStatus, Symptom } from '../../../src/core/logic/wire/node-status.js';
-import { labFindings, labPicture, labStatus, type Lab } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/events/describe-events.ts';
+import { pastEventsOf } from '../../../src/core/management/admin/events/past-events.ts';
+import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.ts';
+import type { LinkStatus, Symptom } from '../../../src/core/logic/wire/node-status.ts';
+import { labFindings, labPicture, labStatus, type Lab } from '../../support/lab-status.ts';
 
 const says = (kind: Symptom['kind'], durationMs: number) => ({ symptoms: [{ kind, durationMs }] });
 const STALLED = says('stalledDisk', 8_100);

@@ -2,14 +2,14 @@
 
 import { expect, it } from 'vitest';
 
-import { statusNotes } from '../../../src/cli/views/render-status.js';
+import { statusNotes } from '../../../src/cli/views/render-status.ts';
 import {
   archiveLines,
   findingsOf,
   statusToJson,
-} from '../../../src/core/management/admin/index.js';
-import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
-import { labStatus } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/index.ts';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.ts';
+import { labStatus } from '../../support/lab-status.ts';
 
 const archive = {
   isInherited: false,

@@ -4,16 +4,16 @@ import {
   nextUpgradeStep,
   upgradeLines,
   upgradeToJson,
-} from '../../../src/cli/views/render-upgrade.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
-import { finishUpgrade } from '../../../src/core/management/admin/members/finish-upgrade.js';
+} from '../../../src/cli/views/render-upgrade.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
+import { finishUpgrade } from '../../../src/core/management/admin/members/finish-upgrade.ts';
 import {
   obstacleToFinish,
   upgradeOf,
-} from '../../../src/core/management/admin/status/upgrade-overview.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
-import { labStatus, type Lab } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/status/upgrade-overview.ts';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
+import { labStatus, type Lab } from '../../support/lab-status.ts';
 
 /** Three upgraded nodes at level 6, which all report `shared`. */
 function upgradeIn(lab: Partial<Lab> = {}, shared: object = {}, release = '0.12.0') {

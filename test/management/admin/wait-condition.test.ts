@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { parseWaitCondition } from '../../../src/core/management/admin/diagnosis/wait-for.js';
+import { parseWaitCondition } from '../../../src/core/management/admin/diagnosis/wait-for.ts';
 
 describe('a wait condition', () => {
   it('is parsed in every form, and the error for other input lists the forms', () => {

@@ -8,12 +8,12 @@ import {
   renderWhy,
   renderWhyLeader,
   whyToJson,
-} from '../../../src/cli/views/render-why.js';
-import { smallestRemedies } from '../../../src/core/management/admin/diagnosis/remedies.js';
-import { explainLeader } from '../../../src/core/management/admin/diagnosis/why-leader.js';
-import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.js';
-import { renderAll } from '../../../src/core/base/advice/index.js';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
+} from '../../../src/cli/views/render-why.ts';
+import { smallestRemedies } from '../../../src/core/management/admin/diagnosis/remedies.ts';
+import { explainLeader } from '../../../src/core/management/admin/diagnosis/why-leader.ts';
+import { explainStatus } from '../../../src/core/management/admin/findings/explain-cluster.ts';
+import { renderAll } from '../../../src/core/base/advice/index.ts';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.ts';
 
 const whyLeader = (lab: Lab) => renderWhyLeader(explainLeader(labPicture(lab)));
 const explain = (lab: Lab) => explainStatus(labStatus(lab));

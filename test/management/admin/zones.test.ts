@@ -2,15 +2,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { drawCluster } from '../../../src/cli/views/draw-cluster.js';
-import { roundTripTable } from '../../../src/cli/views/render-placement.js';
-import { zonesOf } from '../../../src/core/base/zones.js';
-import { findingsOf } from '../../../src/core/management/admin/findings/findings.js';
-import { statusToJson } from '../../../src/core/management/admin/findings/status-json.js';
-import { parseLinkSpec } from '../../../src/core/management/admin/faults/link-spec.js';
-import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.js';
-import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.js';
-import { labStatus, type Lab } from '../../support/lab-status.js';
+import { drawCluster } from '../../../src/cli/views/draw-cluster.ts';
+import { roundTripTable } from '../../../src/cli/views/render-placement.ts';
+import { zonesOf } from '../../../src/core/base/zones.ts';
+import { findingsOf } from '../../../src/core/management/admin/findings/findings.ts';
+import { statusToJson } from '../../../src/core/management/admin/findings/status-json.ts';
+import { parseLinkSpec } from '../../../src/core/management/admin/faults/link-spec.ts';
+import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.ts';
+import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.ts';
+import { labStatus, type Lab } from '../../support/lab-status.ts';
 
 /** Each letter is the zone of one node, and `-` is a node without a zone. */
 function statusIn(letters: string, lab: Partial<Lab> = {}): ClusterStatus {

@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
 import {
   readMountPoints,
   storeMountPoint,
-} from '../../../src/core/management/cluster/directory/backup-disks.js';
-import type { Cluster } from '../../../src/core/management/cluster/directory/find-cluster.js';
-import { MountGuard } from '../../../src/core/tools/archive/mount-guard.js';
-import { DirectoryStore } from '../../../src/core/tools/object-store/directory-store.js';
-import type { ObjectStore } from '../../../src/core/tools/object-store/store.js';
+} from '../../../src/core/management/cluster/directory/backup-disks.ts';
+import type { Cluster } from '../../../src/core/management/cluster/directory/find-cluster.ts';
+import { MountGuard } from '../../../src/core/tools/archive/mount-guard.ts';
+import { DirectoryStore } from '../../../src/core/tools/object-store/directory-store.ts';
+import type { ObjectStore } from '../../../src/core/tools/object-store/store.ts';
 
 function newLayout(): ClusterLayout {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-disks-'));

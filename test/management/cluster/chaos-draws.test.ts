@@ -8,8 +8,8 @@ import {
   drawFault,
   parseChaosKinds,
   type PlannedFault,
-} from '../../../src/core/management/cluster/chaos-draws.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+} from '../../../src/core/management/cluster/chaos-draws.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 function faultsOf(seed: string, count = 500, mix = DEFAULT_CHAOS_MIX): readonly PlannedFault[] {
   const prng = new Prng(seed);

@@ -6,10 +6,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   LOCK_STALE_MS,
   withCliLock,
-} from '../../../src/core/management/cluster/directory/cli-lock.js';
-import { machine } from '../../../src/core/io/platform/machine.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
-import { until } from '../../support/until.js';
+} from '../../../src/core/management/cluster/directory/cli-lock.ts';
+import { machine } from '../../../src/core/io/platform/machine.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
+import { until } from '../../support/until.ts';
 
 let fake: FakeCluster;
 

@@ -5,9 +5,9 @@ import { expect, it } from 'vitest';
 import {
   ensureDirectory,
   writeFileAtomically,
-} from '../../../src/core/management/cluster/directory/cluster-files.js';
-import { crashStates, worstCase } from '../../support/crash-states.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
+} from '../../../src/core/management/cluster/directory/cluster-files.ts';
+import { crashStates, worstCase } from '../../support/crash-states.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 
 it('a new directory and its parents survive a power cut', () => {
   const fileSystem = new MemoryFileSystem();

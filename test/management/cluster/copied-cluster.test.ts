@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { findInconsistency } from '../../../src/core/management/cluster/processes/copied-cluster.js';
+import { findInconsistency } from '../../../src/core/management/cluster/processes/copied-cluster.ts';
 
 const ballot = (n: number, pid: number) => ({ configurationId: 1, n, priority: 0, pid });
 

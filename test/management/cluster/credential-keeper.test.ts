@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { keepIn, NO_QUORUM, QUORUM } from './credential-scenarios.js';
+import { keepIn, NO_QUORUM, QUORUM } from './credential-scenarios.ts';
 
 const LOCKED_OUT = { kind: 'lockedOut' } as const;
 

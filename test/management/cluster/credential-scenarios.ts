@@ -1,11 +1,11 @@
 /** Runs the loop that owns a client's credential, for ten minutes of virtual time. */
 
-import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.ts';
 import {
   keepCredential,
   type Contact,
   type Step,
-} from '../../../src/core/management/cluster/renewal/credential-keeper.js';
+} from '../../../src/core/management/cluster/renewal/credential-keeper.ts';
 
 export const QUORUM = { kind: 'quorum', phaseIdx: 0, isAwaited: false } as const;
 export const NO_QUORUM = { kind: 'noQuorum' } as const;

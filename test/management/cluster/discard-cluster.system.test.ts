@@ -11,15 +11,15 @@ import {
   discardCluster,
   pauseNodes,
   startNodes,
-} from '../../../src/core/management/cluster/index.js';
-import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
-import { processesStartedIn } from '../../../src/core/management/cluster/processes/process-search.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.ts';
+import { processesStartedIn } from '../../../src/core/management/cluster/processes/process-search.ts';
 import {
   FakeCluster,
   type Behaviour,
   type FakeClusterOptions,
-} from '../../support/fake-cluster.js';
-import { until } from '../../support/until.js';
+} from '../../support/fake-cluster.ts';
+import { until } from '../../support/until.ts';
 
 const made: FakeCluster[] = [];
 

@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { renderAll } from '../../../src/core/base/advice/index.js';
+import { renderAll } from '../../../src/core/base/advice/index.ts';
 import {
   exitCauseOf,
   type ExitTraces,
-} from '../../../src/core/management/cluster/processes/exit-cause.js';
+} from '../../../src/core/management/cluster/processes/exit-cause.ts';
 
 const STARTED = '{"level":"info","event":"started"}';
 const WARNING = '(node:7) ExperimentalWarning: something';

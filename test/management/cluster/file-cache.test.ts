@@ -5,10 +5,10 @@ import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { Cluster } from '../../../src/core/management/cluster/index.js';
-import { untilChanged } from '../../../src/core/management/cluster/directory/file-cache.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { until } from '../../support/until.js';
+import type { Cluster } from '../../../src/core/management/cluster/index.ts';
+import { untilChanged } from '../../../src/core/management/cluster/directory/file-cache.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { until } from '../../support/until.ts';
 
 it('a file is read again only after it is changed or replaced', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'omnikv-test-'));

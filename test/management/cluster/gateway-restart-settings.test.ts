@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import type { Cluster } from '../../../src/core/management/cluster/index.js';
-import { rereadGatewaySettings } from '../../../src/core/management/cluster/redis/gateway-settings.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import type { Cluster } from '../../../src/core/management/cluster/index.ts';
+import { rereadGatewaySettings } from '../../../src/core/management/cluster/redis/gateway-settings.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
 
 let directory: string;
 let passwordFile: string;

@@ -2,8 +2,8 @@
 
 import { afterEach, expect, it, vi } from 'vitest';
 
-import { gatewaySettings } from '../../../src/core/management/cluster/redis/gateway-settings.js';
-import type { RedisConfig } from '../../../src/core/io/config/redis-config.js';
+import { gatewaySettings } from '../../../src/core/management/cluster/redis/gateway-settings.ts';
+import type { RedisConfig } from '../../../src/core/io/config/redis-config.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

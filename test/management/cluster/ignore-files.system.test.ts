@@ -17,25 +17,25 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
+import { freePorts } from '../../../bench/ports.ts';
 import {
   guardArchive,
   guardNewCluster,
   guardNewFile,
   hidePath,
-} from '../../../src/cli/base/publish-guard.js';
-import { packagePath } from '../../../src/core/base/package-path.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+} from '../../../src/cli/base/publish-guard.ts';
+import { packagePath } from '../../../src/core/base/package-path.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
 import {
   findHiddenFiles,
   ignorePath,
   refreshIgnoreFiles,
   removeIgnoreFiles,
   writeIgnoreFiles,
-} from '../../../src/core/management/cluster/directory/ignore-files.js';
-import { stagedLayout } from '../../../src/core/management/cluster/directory/rescue-swap.js';
-import { TempCluster } from '../../support/temp-cluster.js';
+} from '../../../src/core/management/cluster/directory/ignore-files.ts';
+import { stagedLayout } from '../../../src/core/management/cluster/directory/rescue-swap.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
 
 function project(files: Readonly<Record<string, string>>) {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-ignore-'));

@@ -13,8 +13,8 @@ import {
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
-import { readRedisConfig } from '../../../src/core/io/config/redis-config.js';
+import { freePorts } from '../../../bench/ports.ts';
+import { readRedisConfig } from '../../../src/core/io/config/redis-config.ts';
 import {
   extendCluster,
   destroyCluster,
@@ -22,12 +22,12 @@ import {
   initCluster,
   startNodes,
   validateCluster,
-} from '../../../src/core/management/cluster/index.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { readIdentity } from '../../../src/core/io/storage/index.js';
-import { configurePort } from '../../../src/core/management/cluster/redis/port-setup.js';
-import { cliEnvironment, RUN_JS } from '../../support/cli.js';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { readIdentity } from '../../../src/core/io/storage/index.ts';
+import { configurePort } from '../../../src/core/management/cluster/redis/port-setup.ts';
+import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
+import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
 
 const environment = FAKE_ENVIRONMENT;
 const made: FakeCluster[] = [];

@@ -5,17 +5,17 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { withCliLock } from '../../../src/core/management/cluster/directory/cli-lock.js';
+import { withCliLock } from '../../../src/core/management/cluster/directory/cli-lock.ts';
 import {
   planRemoval,
   removeAll,
-} from '../../../src/core/management/cluster/directory/removal-plan.js';
+} from '../../../src/core/management/cluster/directory/removal-plan.ts';
 import {
   findCluster,
   finishDestroy,
   initCluster,
-} from '../../../src/core/management/cluster/index.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
 
 async function create(): Promise<FakeCluster> {
   const fake = await FakeCluster.create({ nodeCount: 1 });

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { joinCluster } from '../../../src/core/management/cluster/join-cluster.js';
-import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
+import { joinCluster } from '../../../src/core/management/cluster/join-cluster.ts';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.ts';
 
 const invitation = `127.0.0.1:1,127.0.0.1:2/${'A'.repeat(32)}`;
 let directory: string;

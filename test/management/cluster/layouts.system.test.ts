@@ -22,21 +22,21 @@ import { basename, join, relative } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import { machine } from '../../../src/core/io/platform/machine.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
-import { storeBackupConfig } from '../../../src/core/management/cluster/archiver/backup-setup.js';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import { machine } from '../../../src/core/io/platform/machine.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.ts';
+import { storeBackupConfig } from '../../../src/core/management/cluster/archiver/backup-setup.ts';
 import {
   identifyCluster,
   isForeignArchive,
   renewIdentity,
-} from '../../../src/core/management/cluster/directory/cluster-identity.js';
+} from '../../../src/core/management/cluster/directory/cluster-identity.ts';
 import {
   planDisks,
   reserveDisks,
-} from '../../../src/core/management/cluster/directory/node-disks.js';
-import { commitSwap } from '../../../src/core/management/cluster/directory/rescue-swap.js';
+} from '../../../src/core/management/cluster/directory/node-disks.ts';
+import { commitSwap } from '../../../src/core/management/cluster/directory/rescue-swap.ts';
 import {
   adoptCluster,
   awaitRescue,
@@ -46,11 +46,11 @@ import {
   localProvisioner,
   requireSwappable,
   RescueHold,
-} from '../../../src/core/management/cluster/index.js';
-import { requireReplaceable } from '../../../src/core/management/cluster/init-cluster.js';
-import { requireOwnArchive } from '../../../src/core/tools/archive/inherit-archive.js';
-import '../../support/seed-properties.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { requireReplaceable } from '../../../src/core/management/cluster/init-cluster.ts';
+import { requireOwnArchive } from '../../../src/core/tools/archive/inherit-archive.ts';
+import '../../support/seed-properties.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const open = (directory: string) => findCluster({ directory });
 const init = (directory: string, mode: 'new' | 'replace' = 'new', nodeCount = 3) =>

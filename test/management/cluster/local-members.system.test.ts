@@ -3,17 +3,17 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { findCluster, validateCluster } from '../../../src/core/management/cluster/index.js';
+import { findCluster, validateCluster } from '../../../src/core/management/cluster/index.ts';
 import {
   joiningPids,
   createNode,
   retireNode,
-} from '../../../src/core/management/cluster/local-members.js';
-import { loadNodeConfig } from '../../../src/core/io/config/node-config.js';
-import type { Configuration } from '../../../src/core/base/membership.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { readIdentity, readMembershipFile } from '../../../src/core/io/storage/index.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
+} from '../../../src/core/management/cluster/local-members.ts';
+import { loadNodeConfig } from '../../../src/core/io/config/node-config.ts';
+import type { Configuration } from '../../../src/core/base/membership.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { readIdentity, readMembershipFile } from '../../../src/core/io/storage/index.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
 
 const IN_FORCE: Configuration = {
   ...{ configurationId: 1, members: [1, 2, 3], sinceIdx: 0, lastPid: 3 },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { loopbackWarning } from '../../../src/core/management/cluster/loopback-name.js';
-import { parseNetwork } from '../../../src/core/io/config/network-config.js';
+import { loopbackWarning } from '../../../src/core/management/cluster/loopback-name.ts';
+import { parseNetwork } from '../../../src/core/io/config/network-config.ts';
 
 function warningFor(listen: string, address: string | Error): Promise<string | undefined> {
   const addressOf = () =>

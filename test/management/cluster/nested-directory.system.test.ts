@@ -13,11 +13,11 @@ import {
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
-import { placeNewCluster } from '../../../src/cli/base/publish-guard.js';
-import { connect } from '../../../src/core/entry-points/api/connect.js';
-import { findCluster, initCluster } from '../../../src/core/management/cluster/index.js';
-import { TempCluster } from '../../support/temp-cluster.js';
+import { freePorts } from '../../../bench/ports.ts';
+import { placeNewCluster } from '../../../src/cli/base/publish-guard.ts';
+import { connect } from '../../../src/core/entry-points/api/connect.ts';
+import { findCluster, initCluster } from '../../../src/core/management/cluster/index.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
 
 function packageWith(files: readonly string[], ...own: readonly string[]): TempCluster {
   const project = new TempCluster('shop');

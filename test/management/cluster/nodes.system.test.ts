@@ -14,18 +14,18 @@ import {
   startNodes,
   stopNodes,
   type Cluster,
-} from '../../../src/core/management/cluster/index.js';
+} from '../../../src/core/management/cluster/index.ts';
 import {
   collectStatus,
   resolveSelectors,
   waitFor,
-} from '../../../src/core/management/admin/index.js';
-import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
-import { linuxProcesses, readProcessStat } from '../../../src/core/io/platform/linux/processes.js';
-import { machine } from '../../../src/core/io/platform/machine.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
-import { until } from '../../support/until.js';
-import { manage } from '../../../src/core/management/cluster/processes/local-cluster.js';
+} from '../../../src/core/management/admin/index.ts';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.ts';
+import { linuxProcesses, readProcessStat } from '../../../src/core/io/platform/linux/processes.ts';
+import { machine } from '../../../src/core/io/platform/machine.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
+import { until } from '../../support/until.ts';
+import { manage } from '../../../src/core/management/cluster/processes/local-cluster.ts';
 
 const made: FakeCluster[] = [];
 

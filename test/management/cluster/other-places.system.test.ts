@@ -26,12 +26,12 @@ import {
   findCluster,
   initCluster,
   startNodes,
-} from '../../../src/core/management/cluster/index.js';
-import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { readIdentity } from '../../../src/core/io/storage/index.js';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
-import { until } from '../../support/until.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { readIdentity } from '../../../src/core/io/storage/index.ts';
+import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
+import { until } from '../../support/until.ts';
 
 const isRoot = process.getuid?.() === 0;
 

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { changeMembers, healLinks } from '../../../src/core/management/admin/index.js';
+import { changeMembers, healLinks } from '../../../src/core/management/admin/index.ts';
 import {
   destroyCluster,
   initCluster,
@@ -12,10 +12,10 @@ import {
   recoverNodes,
   restartNodes,
   stopNodes,
-} from '../../../src/core/management/cluster/index.js';
-import { withOwnerAdvice } from '../../../src/core/io/platform/node/ownership.js';
-import { systemError } from '../../../src/core/base/system-error.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { withOwnerAdvice } from '../../../src/core/io/platform/node/ownership.ts';
+import { systemError } from '../../../src/core/base/system-error.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
 
 const OWNER = 23_456;
 

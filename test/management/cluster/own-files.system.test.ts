@@ -22,23 +22,23 @@ import {
   createKey,
   ensureAuthority,
   readAuthority,
-} from '../../../src/core/io/certificates/index.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { writeSettings } from '../../../src/core/management/cluster/directory/cluster-files.js';
+} from '../../../src/core/io/certificates/index.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { writeSettings } from '../../../src/core/management/cluster/directory/cluster-files.ts';
 import {
   findHiddenFiles,
   refreshIgnoreFiles,
-} from '../../../src/core/management/cluster/directory/ignore-files.js';
+} from '../../../src/core/management/cluster/directory/ignore-files.ts';
 import {
   destroyCluster,
   findCluster,
   initCluster,
   ownerOf,
   removeGroupAccess,
-} from '../../../src/core/management/cluster/index.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
-import { addForeignFiles } from '../../support/foreign-files.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
+import { addForeignFiles } from '../../support/foreign-files.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 const NETWORK = { network: { listen: ADDRESS, advertise: ADDRESS } };

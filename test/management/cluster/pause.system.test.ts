@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { renderAdvice } from '../../../src/core/base/advice/index.js';
+import { renderAdvice } from '../../../src/core/base/advice/index.ts';
 import {
   crashNodes,
   destroyCluster,
@@ -13,15 +13,15 @@ import {
   startNodes,
   stopNodes,
   type LocalCluster,
-} from '../../../src/core/management/cluster/index.js';
+} from '../../../src/core/management/cluster/index.ts';
 import {
   collectStatus,
   resolveSelectors,
   waitFor,
-} from '../../../src/core/management/admin/index.js';
-import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
-import { until } from '../../support/until.js';
+} from '../../../src/core/management/admin/index.ts';
+import { inspectNode } from '../../../src/core/management/cluster/processes/node-process.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
+import { until } from '../../support/until.ts';
 
 const made: FakeCluster[] = [];
 

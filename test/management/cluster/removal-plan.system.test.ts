@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { planRemoval } from '../../../src/core/management/cluster/directory/removal-plan.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
+import { planRemoval } from '../../../src/core/management/cluster/directory/removal-plan.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
 
 it('destroy knows every file that the layout has in run/ and logs/', async () => {
   const fake = await FakeCluster.create();

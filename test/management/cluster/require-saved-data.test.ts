@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
-import type { NodeAnswer } from '../../../src/core/management/admin/nodes/managed-cluster.js';
-import { findUnsaved } from '../../../src/core/management/cluster/processes/require-saved-data.js';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
+import type { NodeAnswer } from '../../../src/core/management/admin/nodes/managed-cluster.ts';
+import { findUnsaved } from '../../../src/core/management/cluster/processes/require-saved-data.ts';
 
 type Report = Partial<NodeStatus>;
 const INTACT: Report = { fileCheckAgeMs: 0 };

@@ -15,21 +15,21 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { listDataDirectory } from '../../../src/core/io/storage/index.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { listDataDirectory } from '../../../src/core/io/storage/index.ts';
 import {
   deleteCopy,
   isInOwnPlace,
   listDamagedCopies,
-} from '../../../src/core/management/cluster/directory/damaged-copies.js';
+} from '../../../src/core/management/cluster/directory/damaged-copies.ts';
 import {
   awaitRescue,
   initCluster,
   requireSwappable,
   RescueHold,
-} from '../../../src/core/management/cluster/index.js';
+} from '../../../src/core/management/cluster/index.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 

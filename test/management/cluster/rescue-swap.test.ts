@@ -3,19 +3,19 @@
 import { dirname, join, relative } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.ts';
 import {
   ensureDirectory,
   writeFileAtomically,
-} from '../../../src/core/management/cluster/directory/cluster-files.js';
+} from '../../../src/core/management/cluster/directory/cluster-files.ts';
 import {
   commitSwap,
   completeSwap,
   isSwapCommitted,
-} from '../../../src/core/management/cluster/directory/rescue-swap.js';
-import { crashStates, worstCase } from '../../support/crash-states.js';
-import { MemoryFileSystem } from '../../support/memory-file-system.js';
+} from '../../../src/core/management/cluster/directory/rescue-swap.ts';
+import { crashStates, worstCase } from '../../support/crash-states.ts';
+import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 
 const SHARED = ['config/cluster.toml', 'tls/ca.pem', 'tls/ca.key'];
 const NEW = [...SHARED, 'config/node1.toml', 'data/node1/log'];

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
-import { machine } from '../../../src/core/io/platform/machine.js';
-import { signalProcess } from '../../../src/core/management/cluster/processes/node-process.js';
+import { machine } from '../../../src/core/io/platform/machine.ts';
+import { signalProcess } from '../../../src/core/management/cluster/processes/node-process.ts';
 
 const IDENTITY = { osPid: 2 ** 22 + 1, startTime: 1, bootId: 'boot' };
 const LIVING = { isStopped: false, isExiting: false, group: IDENTITY.osPid, nodePid: 1 };

@@ -23,9 +23,9 @@ import {
   destroyCluster,
   openCluster,
   type LocalCluster,
-} from '../../../src/core/management/cluster/index.js';
-import { prepareSocketDirectory } from '../../../src/core/management/cluster/directory/socket-directory.js';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.js';
+} from '../../../src/core/management/cluster/index.ts';
+import { prepareSocketDirectory } from '../../../src/core/management/cluster/directory/socket-directory.ts';
+import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
 
 let runtimeDirectory: string;
 let fake: FakeCluster;

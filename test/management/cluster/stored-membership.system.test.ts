@@ -1,15 +1,15 @@
 /** The membership comes from the nodes, or from the files if no node responds. */
 
 import { afterEach, expect, it } from 'vitest';
-import { createNode, retireNode } from '../../../src/core/management/cluster/local-members.js';
-import type { Configuration } from '../../../src/core/base/membership.js';
-import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
-import { FakeCluster } from '../../support/fake-cluster.js';
+import { createNode, retireNode } from '../../../src/core/management/cluster/local-members.ts';
+import type { Configuration } from '../../../src/core/base/membership.ts';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
+import { FakeCluster } from '../../support/fake-cluster.ts';
 import {
   newestConfiguration,
   standingOf,
-} from '../../../src/core/management/admin/nodes/current-members.js';
-import { membersByFiles } from '../../../src/core/management/cluster/directory/stored-membership.js';
+} from '../../../src/core/management/admin/nodes/current-members.ts';
+import { membersByFiles } from '../../../src/core/management/cluster/directory/stored-membership.ts';
 
 let fake: FakeCluster | undefined;
 afterEach(async () => {

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { linkAt, linksCrossed, nodeAt } from '../../../src/page/draw/cut-line.js';
+import { linkAt, linksCrossed, nodeAt } from '../../../src/page/draw/cut-line.ts';
 
 const A = { x: 0, y: 0 };
 const B = { x: 100, y: 0 };

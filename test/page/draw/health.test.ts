@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { healthOf } from '../../../src/page/draw/health.js';
-import type { Lab } from '../../support/lab-status.js';
-import { sceneOf } from '../../support/made-up-scenes.js';
+import { healthOf } from '../../../src/page/draw/health.ts';
+import type { Lab } from '../../support/lab-status.ts';
+import { sceneOf } from '../../support/made-up-scenes.ts';
 
 it.each<[fault: Partial<Lab>, health: string]>([
   [{}, 'serving'],

@@ -3,11 +3,11 @@
 import { h } from 'preact';
 import { describe, expect, it } from 'vitest';
 
-import { describeLink, linkViews } from '../../../src/page/draw/link-view.js';
-import { LinkDrawing } from '../../../src/page/draw/link.js';
-import type { Lab } from '../../support/lab-status.js';
-import { sceneOf } from '../../support/made-up-scenes.js';
-import { markupOf, textOf } from '../../support/markup.js';
+import { describeLink, linkViews } from '../../../src/page/draw/link-view.ts';
+import { LinkDrawing } from '../../../src/page/draw/link.tsx';
+import type { Lab } from '../../support/lab-status.ts';
+import { sceneOf } from '../../support/made-up-scenes.ts';
+import { markupOf, textOf } from '../../support/markup.ts';
 
 const THREE: Lab = { nodes: 3, leader: 1 };
 

@@ -3,11 +3,11 @@
 import { h } from 'preact';
 import { describe, expect, it, test } from 'vitest';
 
-import { Graph } from '../../../src/page/draw/graph.js';
-import { describeNode, leaderShown, nodeViews } from '../../../src/page/draw/node-view.js';
-import type { Lab } from '../../support/lab-status.js';
-import { sceneOf } from '../../support/made-up-scenes.js';
-import { markupOf, textOf } from '../../support/markup.js';
+import { Graph } from '../../../src/page/draw/graph.tsx';
+import { describeNode, leaderShown, nodeViews } from '../../../src/page/draw/node-view.ts';
+import type { Lab } from '../../support/lab-status.ts';
+import { sceneOf } from '../../support/made-up-scenes.ts';
+import { markupOf, textOf } from '../../support/markup.ts';
 
 const FIELD = { width: 720, height: 500 };
 const FIVE: Lab = { nodes: 5, leader: 1 };

@@ -7,8 +7,8 @@ import {
   eventsOf,
   leadershipPeriodsOf,
   spanOf,
-} from '../../../src/page/draw/timeline-data.js';
-import { tell } from '../../support/made-up-scenes.js';
+} from '../../../src/page/draw/timeline-data.ts';
+import { tell } from '../../support/made-up-scenes.ts';
 
 const FIVE = { nodes: 5, leader: 1, n: 4 };
 const SCENES = tell([

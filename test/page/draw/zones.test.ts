@@ -1,11 +1,11 @@
 import { h } from 'preact';
 import { expect, it } from 'vitest';
 
-import { healthOf } from '../../../src/page/draw/health.js';
-import { NodesCard } from '../../../src/page/draw/nodes-card.js';
-import { ZonesCard } from '../../../src/page/overview/status-cards.js';
-import { sceneOf } from '../../support/made-up-scenes.js';
-import { textOf } from '../../support/markup.js';
+import { healthOf } from '../../../src/page/draw/health.ts';
+import { NodesCard } from '../../../src/page/draw/nodes-card.tsx';
+import { ZonesCard } from '../../../src/page/overview/status-cards.tsx';
+import { sceneOf } from '../../support/made-up-scenes.ts';
+import { textOf } from '../../support/markup.ts';
 
 function sceneIn(...names: string[]) {
   const says = Object.fromEntries(names.map((zone, at) => [at + 1, { zone }]));

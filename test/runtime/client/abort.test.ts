@@ -7,8 +7,8 @@ import { getEventListeners } from 'node:events';
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 
-import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
-import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.ts';
 
 const REASON = new Error('the user went away');
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../src/core/base/limits.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import type { Connector } from '../../../src/core/runtime/client/index.js';
-import { movedItems } from '../../support/moved-items.js';
-import { FakeCluster } from './fake-cluster.js';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../src/core/base/limits.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import type { Connector } from '../../../src/core/runtime/client/index.ts';
+import { movedItems } from '../../support/moved-items.ts';
+import { FakeCluster } from './fake-cluster.ts';
 
 it('a burst of reads that exceeds the capacity of the connection takes linear work', async () => {
   const cluster = new FakeCluster([1]);

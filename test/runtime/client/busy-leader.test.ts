@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { FakeCluster } from './fake-cluster.js';
+import { FakeCluster } from './fake-cluster.ts';
 
 const ADD = { kind: 'increment', key: 'n', by: 1n } as const;
 

@@ -4,11 +4,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ConditionFailedError } from '../../../src/core/runtime/client/index.js';
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.js';
+import { ConditionFailedError } from '../../../src/core/runtime/client/index.ts';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { always, answerOf, FakeCluster, inTurn, refused } from './fake-cluster.ts';
 
 const text = (value: string) => ({ kind: 'text', value }) as const;
 const registersOf = (bodies: readonly ClientRequestBody[]) =>

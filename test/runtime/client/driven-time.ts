@@ -3,7 +3,7 @@
  * responses.
  */
 
-import type { VirtualTime } from './virtual-time.js';
+import type { VirtualTime } from './virtual-time.ts';
 
 export class DrivenTime {
   #isDriving = false;

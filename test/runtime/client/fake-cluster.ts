@@ -7,19 +7,19 @@ import type {
   ConnectionHandlers,
   Connector,
   HandleOptions,
-} from '../../../src/core/runtime/client/index.js';
-import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.js';
+} from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import { busyNoticeReply } from '../../../src/core/logic/wire/client-busy-notice.ts';
 import type {
   ClientRequest,
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../src/core/logic/wire/client-messages.js';
-import { OtherClusterError } from '../../../src/core/logic/wire/other-cluster-error.js';
-import { CountingRandom, VirtualTime } from './virtual-time.js';
-import { unixEndpoint } from '../../../src/core/base/endpoint.js';
-import { openHandle, type Client } from '../../support/handle.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
+import { OtherClusterError } from '../../../src/core/logic/wire/other-cluster-error.ts';
+import { CountingRandom, VirtualTime } from './virtual-time.ts';
+import { unixEndpoint } from '../../../src/core/base/endpoint.ts';
+import { openHandle, type Client } from '../../support/handle.ts';
 
 /** What a node does with a request instead of serving it normally. */
 export type Fault =

@@ -5,15 +5,15 @@ import { describe, expect, it } from 'vitest';
 import {
   AddressBook,
   type MemberList,
-} from '../../../src/core/runtime/client/dispatch/address-book.js';
-import { MEMBERS_PERIOD_MS } from '../../../src/core/runtime/client/dispatch/member-follower.js';
-import { openHandle, type Client, type Connector } from '../../../src/core/runtime/client/index.js';
-import { Claims } from '../../../src/core/runtime/client/coordination/claims.js';
-import { CLUSTER_REPLACED_AFTER_MS } from '../../../src/core/base/limits.js';
-import { formatEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { always, answerOf, FakeCluster, refused } from './fake-cluster.js';
-import { CountingRandom } from './virtual-time.js';
+} from '../../../src/core/runtime/client/dispatch/address-book.ts';
+import { MEMBERS_PERIOD_MS } from '../../../src/core/runtime/client/dispatch/member-follower.ts';
+import { openHandle, type Client, type Connector } from '../../../src/core/runtime/client/index.ts';
+import { Claims } from '../../../src/core/runtime/client/coordination/claims.ts';
+import { CLUSTER_REPLACED_AFTER_MS } from '../../../src/core/base/limits.ts';
+import { formatEndpoint, tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { always, answerOf, FakeCluster, refused } from './fake-cluster.ts';
+import { CountingRandom } from './virtual-time.ts';
 
 const GET = { kind: 'get', key: 'k', consistency: 'linearizable' } as const;
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.js';
-import { repeatHandOver } from '../../../src/core/runtime/client/hand-over.js';
+import { OmnikvError, type ErrorId } from '../../../src/core/base/errors.ts';
+import { repeatHandOver } from '../../../src/core/runtime/client/hand-over.ts';
 
 /** Each attempt lasts a second, and fails until the successor is ready. */
 async function handOver(readyAtMs: number, timeoutMs: number, code: ErrorId) {

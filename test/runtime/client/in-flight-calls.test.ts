@@ -3,10 +3,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { Call, CallList } from '../../../src/core/runtime/client/dispatch/call.js';
-import type { Exchange } from '../../../src/core/runtime/client/exchanges/exchange.js';
-import { InFlightCalls } from '../../../src/core/runtime/client/dispatch/in-flight-calls.js';
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../src/core/base/limits.js';
+import { Call, CallList } from '../../../src/core/runtime/client/dispatch/call.ts';
+import type { Exchange } from '../../../src/core/runtime/client/exchanges/exchange.ts';
+import { InFlightCalls } from '../../../src/core/runtime/client/dispatch/in-flight-calls.ts';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../src/core/base/limits.ts';
 
 const exchange = {} as Exchange;
 const newCall = (): Call => new Call(exchange, {}, 0, { deadlineMs: 0, signal: undefined });

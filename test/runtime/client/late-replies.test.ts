@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { FakeCluster } from './fake-cluster.js';
+import { FakeCluster } from './fake-cluster.ts';
 
 /** The node executes the next request, and is then frozen for this long. It accepts no new connection. */
 async function frozenAfterNextRequest(afterMs: number) {

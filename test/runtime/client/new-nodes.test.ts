@@ -1,8 +1,8 @@
 /** A running program discovers new nodes when the membership changes. */
 
 import { expect, it } from 'vitest';
-import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.js';
-import { FakeCluster } from './fake-cluster.js';
+import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.ts';
+import { FakeCluster } from './fake-cluster.ts';
 
 it('a program whose nodes were all replaced continues with their replacements', async () => {
   const cluster = new FakeCluster([1, 2, 3]);

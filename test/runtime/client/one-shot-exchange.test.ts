@@ -5,10 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OneShotExchange } from '../../../src/core/runtime/client/exchanges/one-shot-exchange.js';
-import type { RequestId } from '../../../src/core/runtime/client/exchanges/request-id.js';
-import type { CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { OneShotExchange } from '../../../src/core/runtime/client/exchanges/one-shot-exchange.ts';
+import type { RequestId } from '../../../src/core/runtime/client/exchanges/request-id.ts';
+import type { CommandReply } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
 
 const operation: Operation = { kind: 'increment', key: 'a', by: 1n };
 const executed: CommandReply = { kind: 'executed', reply: { kind: 'deleted', count: 0 } };

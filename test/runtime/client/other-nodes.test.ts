@@ -5,8 +5,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
-import { always, answerOf, FakeCluster, inTurn, refused, type Fault } from './fake-cluster.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import { always, answerOf, FakeCluster, inTurn, refused, type Fault } from './fake-cluster.ts';
 
 it('a write starts at the named node, and is redirected to the leader', async () => {
   const cluster = new FakeCluster();

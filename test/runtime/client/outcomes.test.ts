@@ -6,9 +6,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { UnknownOutcomeError } from '../../../src/core/base/errors.js';
-import type { Command } from '../../../src/core/logic/kv/index.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
+import { UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import type { Command } from '../../../src/core/logic/kv/index.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
 import {
   always,
   answerOf,
@@ -17,7 +17,7 @@ import {
   refused,
   type Fault,
   type FakeNode,
-} from './fake-cluster.js';
+} from './fake-cluster.ts';
 
 const add = { kind: 'increment', key: 'n', by: 1n } as const;
 const valueOf = (cluster: FakeCluster) => cluster.machine.store.get('n')?.value.value;

@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import { persistentClient, type SendOptions } from '../../../src/core/runtime/client/index.js';
-import { FakeCluster } from './fake-cluster.js';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import { persistentClient, type SendOptions } from '../../../src/core/runtime/client/index.ts';
+import { FakeCluster } from './fake-cluster.ts';
 
 const ADD = { kind: 'increment', key: 'n', by: 1n } as const;
 

@@ -6,15 +6,15 @@ import {
   HistoryParser,
   parseHistory,
   type HistoryEntry,
-} from '../../../src/core/tools/checker/index.js';
+} from '../../../src/core/tools/checker/index.ts';
 import {
   startRecording,
   type RecordHistoryOptions,
-} from '../../../src/core/tools/checker/recording.js';
-import { Client } from '../../../src/core/runtime/client/client.js';
-import { Handle } from '../../../bench/omnikv/handle.js';
-import { DrivenTime } from './driven-time.js';
-import { FakeCluster } from './fake-cluster.js';
+} from '../../../src/core/tools/checker/recording.ts';
+import { Client } from '../../../src/core/runtime/client/client.ts';
+import { Handle } from '../../../bench/omnikv/handle.ts';
+import { DrivenTime } from './driven-time.ts';
+import { FakeCluster } from './fake-cluster.ts';
 
 interface Recording {
   readonly cluster: FakeCluster;

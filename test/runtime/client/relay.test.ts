@@ -2,9 +2,9 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import { FakeCluster, refused } from './fake-cluster.js';
-import { endpointsOf } from '../../support/endpoints.js';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { FakeCluster, refused } from './fake-cluster.ts';
+import { endpointsOf } from '../../support/endpoints.ts';
 
 let cluster: FakeCluster;
 /** Whether each request said that it may be relayed. */

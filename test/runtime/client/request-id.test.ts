@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import {
   formatRequestId,
   parseRequestId,
-} from '../../../src/core/runtime/client/exchanges/request-id.js';
+} from '../../../src/core/runtime/client/exchanges/request-id.ts';
 
 it('is read back as it was printed', async () => {
   await fc.assert(

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { Session } from '../../../src/core/runtime/client/exchanges/session.js';
-import type { CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
+import { Session } from '../../../src/core/runtime/client/exchanges/session.ts';
+import type { CommandReply } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
 
 const nonce = new Uint8Array(16).fill(7);
 const add = (key: string): Operation => ({ kind: 'increment', key, by: 1n });

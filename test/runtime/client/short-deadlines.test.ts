@@ -2,12 +2,12 @@
 
 import { expect, it } from 'vitest';
 
-import { ReadIndex } from '../../../src/core/runtime/client/coordination/read-index.js';
-import { SessionExchange } from '../../../src/core/runtime/client/exchanges/session-exchange.js';
-import { SessionPool } from '../../../src/core/runtime/client/exchanges/session-pool.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { FakeCluster } from './fake-cluster.js';
-import { CountingRandom } from './virtual-time.js';
+import { ReadIndex } from '../../../src/core/runtime/client/coordination/read-index.ts';
+import { SessionExchange } from '../../../src/core/runtime/client/exchanges/session-exchange.ts';
+import { SessionPool } from '../../../src/core/runtime/client/exchanges/session-pool.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { FakeCluster } from './fake-cluster.ts';
+import { CountingRandom } from './virtual-time.ts';
 
 const ADD = { kind: 'increment', key: 'n', by: 1n } as const;
 const IGNORE = { resolve: () => undefined, reject: () => undefined };

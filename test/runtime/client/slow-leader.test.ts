@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import type { ErrorId } from '../../../src/core/base/errors.js';
-import { FakeCluster } from './fake-cluster.js';
+import type { ErrorId } from '../../../src/core/base/errors.ts';
+import { FakeCluster } from './fake-cluster.ts';
 
 const ADD = { kind: 'increment', key: 'n', by: 1n } as const;
 

@@ -5,18 +5,18 @@
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { hasEqualBytes } from '../../../src/core/base/bytes.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import type { AcceptedClient } from '../../../src/core/io/transport/accepted-client.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../../src/core/logic/wire/index.js';
-import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
-import { ClientService } from '../../../src/core/runtime/server/client-service.js';
-import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
-import { realPorts } from '../../../src/core/runtime/client/real-ports.js';
-import { VirtualTime } from './virtual-time.js';
-import { World } from '../../io/transport/fixtures.js';
-import { endpointsOf } from '../../support/endpoints.js';
-import { openHandle, type Client } from '../../support/handle.js';
+import { hasEqualBytes } from '../../../src/core/base/bytes.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import type { AcceptedClient } from '../../../src/core/io/transport/accepted-client.ts';
+import type { ClientRequestBody, ServerReplyBody } from '../../../src/core/logic/wire/index.ts';
+import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.ts';
+import { ClientService } from '../../../src/core/runtime/server/client-service.ts';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.ts';
+import { realPorts } from '../../../src/core/runtime/client/real-ports.ts';
+import { VirtualTime } from './virtual-time.ts';
+import { World } from '../../io/transport/fixtures.ts';
+import { endpointsOf } from '../../support/endpoints.ts';
+import { openHandle, type Client } from '../../support/handle.ts';
 
 const CLUSTER_ID = '07'.repeat(16);
 const STATUS = { pid: 1, osPid: 4_711 };

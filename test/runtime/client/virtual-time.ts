@@ -1,6 +1,6 @@
 /** A clock and scheduler whose time advances only when the test says so. */
 
-import type { Clock, Random, Scheduler, Timer } from '../../../src/core/io/platform/ports/index.js';
+import type { Clock, Random, Scheduler, Timer } from '../../../src/core/io/platform/ports/index.ts';
 
 interface Task {
   readonly atMs: number;

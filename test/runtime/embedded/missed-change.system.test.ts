@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { until } from '../../support/until.js';
-import { all, closeAll, testNodes, withCode } from './nodes.js';
+import { until } from '../../support/until.ts';
+import { all, closeAll, testNodes, withCode } from './nodes.ts';
 
 /** Stops node 3, and then replaces the members twice, so that the last ones have never met nodes 1 and 2. Node 9 only begins to join. */
 async function turnOver(kept: readonly number[]) {

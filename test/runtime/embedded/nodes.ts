@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 
-import { replicate, type Machine, type ReplicateOptions } from '../../../src/core/index.js';
+import { replicate, type Machine, type ReplicateOptions } from '../../../src/core/index.ts';
 
 export const withCode = (code: string, text = '') => ({
   code,

@@ -9,9 +9,9 @@ import {
   replicate,
   type CommandOf,
   type ReplicatedNode,
-} from '../../../src/core/index.js';
-import { pace, until } from '../../support/until.js';
-import { all, closeAll, testNodes, withCode } from './nodes.js';
+} from '../../../src/core/index.ts';
+import { pace, until } from '../../support/until.ts';
+import { all, closeAll, testNodes, withCode } from './nodes.ts';
 
 describe('a node that is not a member (F14)', () => {
   it('serves no call, names reconfigure, and lets its calls wait for that', async () => {

@@ -13,12 +13,12 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
-import { issueCredentials } from '../../../src/core/index.js';
-import { backupSource } from '../../../src/core/tools/backup/index.js';
-import { ROOT } from '../../style/sources.js';
-import { pace, until } from '../../support/until.js';
-import { all, closeAll, list, testNodes, withCode } from './nodes.js';
+import { freePorts } from '../../../bench/ports.ts';
+import { issueCredentials } from '../../../src/core/index.ts';
+import { backupSource } from '../../../src/core/tools/backup/index.ts';
+import { ROOT } from '../../style/sources.ts';
+import { pace, until } from '../../support/until.ts';
+import { all, closeAll, list, testNodes, withCode } from './nodes.ts';
 
 const ALONE = { ids: [1] };
 

@@ -4,11 +4,11 @@ import { chmodSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { defineCommandMachine, statusOf, type CommandNode } from '../../../src/core/index.js';
-import { notes } from '../../logic/machine/machines.js';
-import { ROOT } from '../../style/sources.js';
-import { until } from '../../support/until.js';
-import { all, closeAll, list, testNodes, withCode } from './nodes.js';
+import { defineCommandMachine, statusOf, type CommandNode } from '../../../src/core/index.ts';
+import { notes } from '../../logic/machine/machines.ts';
+import { ROOT } from '../../style/sources.ts';
+import { until } from '../../support/until.ts';
+import { all, closeAll, list, testNodes, withCode } from './nodes.ts';
 
 class Conflict extends Error {
   readonly status = 409;

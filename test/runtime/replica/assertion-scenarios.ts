@@ -1,11 +1,11 @@
 /** What a failed assertion in a Redis command stops. The bug bank shares these scenarios. */
 
-import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.ts';
 import assert from 'node:assert/strict';
 
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { RedisWorld, type Line } from './redis-world.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { RedisWorld, type Line } from './redis-world.ts';
 
 const DISCARDED = {
   kind: 'discarded',

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
 
-import { AssertionCounter } from '../../../src/core/base/assert.js';
-import { assertEffect } from '../../../src/core/logic/redis-commands/execution/effect-rules.js';
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { DISCARDS } from './assertion-scenarios.js';
-import { RedisWorld } from './redis-world.js';
+import { AssertionCounter } from '../../../src/core/base/assert.ts';
+import { assertEffect } from '../../../src/core/logic/redis-commands/execution/effect-rules.ts';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { ALL_RIGHTS, type Rights } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { DISCARDS } from './assertion-scenarios.ts';
+import { RedisWorld } from './redis-world.ts';
 
 describe('a failed assertion', () => {
   it.each(Object.entries(DISCARDS))('discards %s whole, and nothing else (G76)', (_, scenario) =>

@@ -2,13 +2,13 @@
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { MAX_REDIS_ENTRY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { CacheWorld, inDb, range } from './cache-world.js';
-import { batchOf, repliesOf } from './redis-world.js';
+import { uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import { MAX_REDIS_ENTRY_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { CacheWorld, inDb, range } from './cache-world.ts';
+import { batchOf, repliesOf } from './redis-world.ts';
 
 const MiB = 2 ** 20;
 const VALUE = 'x'.repeat(20_000);

@@ -1,12 +1,12 @@
 /** Replicas in virtual time, with the helpers that the tests of eviction share. */
 
-import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.js';
-import type { MemoryBudget } from '../../../src/core/runtime/replica/requests/headroom.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { RedisWorld, repliesOf } from './redis-world.js';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.ts';
+import type { MemoryBudget } from '../../../src/core/runtime/replica/requests/headroom.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { RedisWorld, repliesOf } from './redis-world.ts';
 
 export function range(count: number, from = 0): number[] {
   return Array.from({ length: count }, (_, at) => from + at);

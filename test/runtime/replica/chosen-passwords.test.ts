@@ -3,9 +3,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { scrypt } from '../../../src/core/io/platform/node/scrypt.js';
-import { batchOf, RedisWorld, repliesOf } from './redis-world.js';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { scrypt } from '../../../src/core/io/platform/node/scrypt.ts';
+import { batchOf, RedisWorld, repliesOf } from './redis-world.ts';
 
 const digestOf = (n: number): string => n.toString(16).padStart(64, '0');
 const RIGHT = digestOf(0);

@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { ClientCommand, Command } from '../../../src/core/logic/kv/operations/command.js';
-import { NativePolls } from '../../../src/core/runtime/replica/watch/native-polls.js';
-import { decodeClientRequest, encodeClientRequest } from '../../../src/core/logic/wire/index.js';
-import { ReplicaWorld } from '../../support/replica-world.js';
-import { bodyOf } from '../../logic/wire/frames.js';
+import type { ClientCommand, Command } from '../../../src/core/logic/kv/operations/command.ts';
+import { NativePolls } from '../../../src/core/runtime/replica/watch/native-polls.ts';
+import { decodeClientRequest, encodeClientRequest } from '../../../src/core/logic/wire/index.ts';
+import { ReplicaWorld } from '../../support/replica-world.ts';
+import { bodyOf } from '../../logic/wire/frames.ts';
 
 describe('a client', () => {
   it.each<Command>([

@@ -2,11 +2,11 @@
 
 import { onTestFinished, vi } from 'vitest';
 
-import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import type { ReplicaNode } from '../../support/replica-world.js';
-import { RedisWorld, type Line } from './redis-world.js';
+import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import type { ReplicaNode } from '../../support/replica-world.ts';
+import { RedisWorld, type Line } from './redis-world.ts';
 
 export interface Cost {
   readonly work: number;

@@ -4,10 +4,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ZERO_BALLOT as n } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { DecideDelay } from '../../../src/core/runtime/replica/decide-delay.js';
-import { put, ReplicaWorld } from '../../support/replica-world.js';
+import { ZERO_BALLOT as n } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Message, MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { DecideDelay } from '../../../src/core/runtime/replica/decide-delay.ts';
+import { put, ReplicaWorld } from '../../support/replica-world.ts';
 
 function to(pid: number, body: MessageBody<Uint8Array>): Message<Uint8Array> {
   return { configurationId: 1, from: 1, to: pid, body };

@@ -1,16 +1,16 @@
 /** Replicas in virtual time whose hosts have clocks, and keep an anchor of the leader's clock. */
 
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import type { HostTime } from '../../../src/core/io/platform/ports/index.js';
-import type { ReplicaOptions } from '../../../src/core/runtime/replica/replica-options.js';
-import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import type { ClockAnchor } from '../../../src/core/io/storage/directory/clock-file.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import type { HostTime } from '../../../src/core/io/platform/ports/index.ts';
+import type { ReplicaOptions } from '../../../src/core/runtime/replica/replica-options.ts';
+import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.ts';
+import type { ClockAnchor } from '../../../src/core/io/storage/directory/clock-file.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../src/core/logic/wire/client-messages.js';
-import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
+import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 export const DAY_MS = 86_400_000;
 

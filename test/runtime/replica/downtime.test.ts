@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { RENEWAL_GRACE_MS } from '../../../src/core/base/limits.js';
-import { ReplicaWorld } from '../../support/replica-world.js';
-import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
-import { batchOf, repliesOf } from './redis-world.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { RENEWAL_GRACE_MS } from '../../../src/core/base/limits.ts';
+import { ReplicaWorld } from '../../support/replica-world.ts';
+import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.ts';
+import { batchOf, repliesOf } from './redis-world.ts';
 
 const HOUR_MS = 3_600_000;
 /** The margin of a new leader, and the delay of a notice. */

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { AppliedCommands } from '../../../src/core/runtime/replica/outcomes/applied-commands.js';
-import * as ledger from '../../logic/machine/releases.js';
-import { machineCluster, type MachineClusterOptions } from './machine-cluster.js';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { AppliedCommands } from '../../../src/core/runtime/replica/outcomes/applied-commands.ts';
+import * as ledger from '../../logic/machine/releases.ts';
+import { machineCluster, type MachineClusterOptions } from './machine-cluster.ts';
 
 const START = ledger.OPENING_BALANCE;
 const pay = (amount: number, noteBytes?: number) => ({ type: 'pay', amount, noteBytes });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import * as scenarios from './effect-scenarios.js';
+import * as scenarios from './effect-scenarios.ts';
 
 it.each([
   ['a release and its rollback change no acknowledged effect (F16)', 'releaseRewritesNoHistory'],

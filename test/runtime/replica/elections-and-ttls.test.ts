@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RENEWAL_GRACE_MS } from '../../../src/core/base/limits.js';
-import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.js';
+import { RENEWAL_GRACE_MS } from '../../../src/core/base/limits.ts';
+import { DAY_MS, DowntimeWorld, expiring } from './downtime-world.ts';
 
 const GAP_MS = 3_000;
 /** A message takes up to one tick in this world. */

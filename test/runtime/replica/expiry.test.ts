@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 const expiring = (key: string, ttlMs: number) =>
   ({ kind: 'put', key, value: { kind: 'u64', value: 1n }, condition: undefined, ttlMs }) as const;

@@ -2,13 +2,13 @@
 
 import { describe, expect, it, vi } from 'vitest';
 
-import { Applier } from '../../../src/core/runtime/replica/applier.js';
-import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
-import { PendingProposals } from '../../../src/core/runtime/replica/requests/pending-proposals.js';
-import type { Proposal } from '../../../src/core/runtime/replica/requests/request.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { encodeCommand } from '../../../src/core/logic/wire/index.js';
-import { increment, put, ReplicaWorld } from '../../support/replica-world.js';
+import { Applier } from '../../../src/core/runtime/replica/applier.ts';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.ts';
+import { PendingProposals } from '../../../src/core/runtime/replica/requests/pending-proposals.ts';
+import type { Proposal } from '../../../src/core/runtime/replica/requests/request.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import { encodeCommand } from '../../../src/core/logic/wire/index.ts';
+import { increment, put, ReplicaWorld } from '../../support/replica-world.ts';
 
 function logOf(entries: readonly Uint8Array[]): Consensus {
   const log: Pick<Consensus, 'getDecidedIdx' | 'readDecided'> = {

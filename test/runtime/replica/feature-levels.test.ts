@@ -5,10 +5,10 @@ import { describe, expect, it } from 'vitest';
 import {
   HIGHEST_LEVEL,
   LOWEST_SERVED_LEVEL,
-} from '../../../src/core/logic/kv/model/format-constants.js';
-import { PROTOCOL_VERSIONS, versionOfLevel } from '../../../src/core/logic/wire/handshake-codec.js';
-import { put, ReplicaWorld } from '../../support/replica-world.js';
-import { entriesOf, oldCluster, writeWaitsForTheLevel } from './old-log.js';
+} from '../../../src/core/logic/kv/model/format-constants.ts';
+import { PROTOCOL_VERSIONS, versionOfLevel } from '../../../src/core/logic/wire/handshake-codec.ts';
+import { put, ReplicaWorld } from '../../support/replica-world.ts';
+import { entriesOf, oldCluster, writeWaitsForTheLevel } from './old-log.ts';
 
 const levelsOf = (world: ReplicaWorld) => world.nodes.map(({ stateMachine }) => stateMachine.level);
 

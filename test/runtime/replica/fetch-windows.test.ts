@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { CHUNKS_PER_SOURCE, MAX_CHUNKS_UNDER_WAY } from '../../../src/core/base/limits.js';
-import { FetchWindows } from '../../../src/core/runtime/replica/snapshot/fetch-windows.js';
+import { CHUNKS_PER_SOURCE, MAX_CHUNKS_UNDER_WAY } from '../../../src/core/base/limits.ts';
+import { FetchWindows } from '../../../src/core/runtime/replica/snapshot/fetch-windows.ts';
 
 it.each([
   ['a local link', 1, 1, CHUNKS_PER_SOURCE],

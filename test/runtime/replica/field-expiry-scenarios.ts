@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type { Edit, Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { chunksOf, loadChunks, RedisState } from '../../logic/kv/redis/redis-state.js';
-import { LocalRedis, unitOf } from '../../logic/redis-commands/local-redis.js';
-import { batchOf, RedisWorld, repliesOf } from './redis-world.js';
+import type { Edit, Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { chunksOf, loadChunks, RedisState } from '../../logic/kv/redis/redis-state.ts';
+import { LocalRedis, unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { batchOf, RedisWorld, repliesOf } from './redis-world.ts';
 
 const fill = (count: number, key: string, ttlMs = 100) => [
   'EVAL',

@@ -1,6 +1,6 @@
 import { describe, it } from 'vitest';
 
-import * as scenarios from './field-expiry-scenarios.js';
+import * as scenarios from './field-expiry-scenarios.ts';
 
 describe('a field with a TTL', () => {
   it('keeps its deadline in every copy of its hash', scenarios.keepsItsDeadlineInEveryCopy);

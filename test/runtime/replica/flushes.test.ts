@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { AuditLines } from '../../support/audit-lines.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { RedisWorld, repliesOf, type Line } from './redis-world.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { AuditLines } from '../../support/audit-lines.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { RedisWorld, repliesOf, type Line } from './redis-world.ts';
 
 const SCRIPT = "redis.call('incr', 'n'); pcall(redis.pcall, 'flushall')";
 

@@ -5,9 +5,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { HAND_OVER_ATTEMPT_MS, SHUTDOWN_HAND_OVER_MS } from '../../../src/core/base/limits.js';
-import type { HandOverOutcome } from '../../../src/core/runtime/replica/requests/hand-over.js';
-import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { HAND_OVER_ATTEMPT_MS, SHUTDOWN_HAND_OVER_MS } from '../../../src/core/base/limits.ts';
+import type { HandOverOutcome } from '../../../src/core/runtime/replica/requests/hand-over.ts';
+import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 const TIMEOUT_MS = 1_000;
 

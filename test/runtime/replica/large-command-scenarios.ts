@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { encodeEffects, set } from '../../logic/kv/redis/redis-state.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { increment, type ReplicaNode } from '../../support/replica-world.js';
-import { batchOf, RedisWorld, repliesOf } from './redis-world.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { encodeEffects, set } from '../../logic/kv/redis/redis-state.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { increment, type ReplicaNode } from '../../support/replica-world.ts';
+import { batchOf, RedisWorld, repliesOf } from './redis-world.ts';
 
 const SMALL = { redisPartBytes: 64, redisSliceEffects: 2 };
 const JOBS = Array.from({ length: 40 }, (_, at) => `job-${at}`);

@@ -2,13 +2,13 @@
 
 import { expect, it } from 'vitest';
 
-import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../../src/core/base/limits.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
-import * as scenarios from './large-command-scenarios.js';
-import { RedisWorld, repliesOf } from './redis-world.js';
-import { isString } from '../../../src/core/logic/kv/redis/model/values.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { MAX_FLUSHED_NATIVE_KEYS, MAX_VALUE_BYTES } from '../../../src/core/base/limits.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.ts';
+import * as scenarios from './large-command-scenarios.ts';
+import { RedisWorld, repliesOf } from './redis-world.ts';
+import { isString } from '../../../src/core/logic/kv/redis/model/values.ts';
 
 const MiB = 2 ** 20;
 const command = (...args: string[]) => unitOf([args]);

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { PreferringWorld, SHORT_TIMING } from '../../support/preferring-world.js';
-import { increment, put } from '../../support/replica-world.js';
+import { PreferringWorld, SHORT_TIMING } from '../../support/preferring-world.ts';
+import { increment, put } from '../../support/replica-world.ts';
 
 /** A wait is measured in heartbeat replies, and begins only once the follower is happy. */
 const SLACK_MS = 1_000;

@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { DEFAULT_REDIS_WORK_LIMIT, REDIS_CEILING_MS } from '../../../src/core/base/limits.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { increment } from '../../support/replica-world.js';
-import { costly, CostlyWorld, type Cost } from './costly-world.js';
-import { batchOf, repliesOf } from './redis-world.js';
+import { DEFAULT_REDIS_WORK_LIMIT, REDIS_CEILING_MS } from '../../../src/core/base/limits.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { increment } from '../../support/replica-world.ts';
+import { costly, CostlyWorld, type Cost } from './costly-world.ts';
+import { batchOf, repliesOf } from './redis-world.ts';
 
 const LIMIT = DEFAULT_REDIS_WORK_LIMIT;
 const LONG: Cost = { work: LIMIT / 10, ms: 100 };

@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeChanges, type KeyChange } from '../../../src/core/logic/kv/model/change.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { MAX_LONG_POLLS } from '../../../src/core/base/limits.js';
-import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { decodeChanges, type KeyChange } from '../../../src/core/logic/kv/model/change.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { MAX_LONG_POLLS } from '../../../src/core/base/limits.ts';
+import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 const SMALL = { changeBytes: 16_384, valueBytes: 16_384 };
 const ACQUIRE: Operation = {

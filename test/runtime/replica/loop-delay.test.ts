@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LoopDelay } from '../../../src/core/runtime/replica/loop-delay.js';
+import { LoopDelay } from '../../../src/core/runtime/replica/loop-delay.ts';
 
 describe('the loop delay', () => {
   it('is zero before anything was measured', () => {

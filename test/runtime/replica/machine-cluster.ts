@@ -1,13 +1,13 @@
 /** Three nodes of a user's machine in virtual time, whose code can change at each restart. */
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
-import { Level9Application } from '../../logic/machine/level-9-application.js';
-import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
-import { oneShot, writeOldLog } from './old-log.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { decodeData, encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.ts';
+import { Level9Application } from '../../logic/machine/level-9-application.ts';
+import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
+import { oneShot, writeOldLog } from './old-log.ts';
 
 export interface MachineClusterOptions {
   /** The protocol version that the nodes assume of each other. */

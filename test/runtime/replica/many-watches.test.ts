@@ -7,10 +7,10 @@ import {
   decodeChanges,
   type KeyChange,
   type KeySelector,
-} from '../../../src/core/logic/kv/model/change.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
-import type { ChangeHistorySizes } from '../../../src/core/runtime/replica/watch/change-history.js';
-import { NativePolls } from '../../../src/core/runtime/replica/watch/native-polls.js';
+} from '../../../src/core/logic/kv/model/change.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
+import type { ChangeHistorySizes } from '../../../src/core/runtime/replica/watch/change-history.ts';
+import { NativePolls } from '../../../src/core/runtime/replica/watch/native-polls.ts';
 
 const ONE: Value = { kind: 'u64', value: 1n };
 

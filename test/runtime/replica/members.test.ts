@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, it, vi } from 'vitest';
-import { increment, ReplicaWorld } from '../../support/replica-world.js';
+import { increment, ReplicaWorld } from '../../support/replica-world.ts';
 
 const majorities = { flexibleQuorum: undefined };
 

@@ -2,13 +2,13 @@
  * The leader rejects writes before the state outgrows the memory of a node (R12).
  */
 
-import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.ts';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.js';
-import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
-import { CacheWorld, range } from './cache-world.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.ts';
+import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
+import { CacheWorld, range } from './cache-world.ts';
 
 const BUDGET_BYTES = 200_000;
 const LARGE = 'x'.repeat(20_000);

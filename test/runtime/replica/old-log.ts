@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import { LOWEST_SERVED_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
+import { LOWEST_SERVED_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 /**
  * Gives a new world the log of an earlier release: the first entry, and then `commands` in place of

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { SHED_MESSAGE } from '../../../src/core/logic/kv/operations/machine.js';
-import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import type { ReplicaNode } from '../../support/replica-world.js';
-import { answerOf, machineCluster, type MachineClusterOptions } from './machine-cluster.js';
+import { SHED_MESSAGE } from '../../../src/core/logic/kv/operations/machine.ts';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import type { ReplicaNode } from '../../support/replica-world.ts';
+import { answerOf, machineCluster, type MachineClusterOptions } from './machine-cluster.ts';
 
 interface Shop {
   readonly orders: string[];

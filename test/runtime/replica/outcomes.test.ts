@@ -5,14 +5,14 @@ import { describe, expect, it } from 'vitest';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
 import {
   MAX_RECORDED_FAILURES,
   SHED_MESSAGE,
-} from '../../../src/core/logic/kv/operations/machine.js';
-import { commandFailure } from '../../../src/core/runtime/embedded/calls.js';
-import type { ReplicaNode } from '../../support/replica-world.js';
-import * as scenarios from './outcome-scenarios.js';
+} from '../../../src/core/logic/kv/operations/machine.ts';
+import { commandFailure } from '../../../src/core/runtime/embedded/calls.ts';
+import type { ReplicaNode } from '../../support/replica-world.ts';
+import * as scenarios from './outcome-scenarios.ts';
 
 const { shopCluster } = scenarios;
 

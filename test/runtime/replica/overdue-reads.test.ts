@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/logic/kv/model/format-constants.js';
-import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../src/core/logic/wire/client-messages.js';
-import { DAY_MS, DowntimeWorld, expiring, scanOf } from './downtime-world.js';
-import { batchOf, repliesOf } from './redis-world.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
+import { DAY_MS, DowntimeWorld, expiring, scanOf } from './downtime-world.ts';
+import { batchOf, repliesOf } from './redis-world.ts';
 
 const consistency = 'linearizable';
 const get = (key: string): ClientRequestBody => ({ kind: 'get', key, consistency });

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { put } from '../../support/replica-world.js';
-import { CacheWorld, inDb, range } from './cache-world.js';
-import { repliesOf, type Line } from './redis-world.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { put } from '../../support/replica-world.ts';
+import { CacheWorld, inDb, range } from './cache-world.ts';
+import { repliesOf, type Line } from './redis-world.ts';
 
 /** Nothing is decided until `replies` is called. */
 class HeldWorld {

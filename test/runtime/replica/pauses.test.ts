@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { MAX_REDIS_CHANGE_BYTES } from '../../../src/core/base/limits.js';
-import { ownEffects } from '../../../src/core/logic/kv/operations/command.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { Applier, type ApplierOptions } from '../../../src/core/runtime/replica/applier.js';
-import { encodeEffects, RedisState } from '../../logic/kv/redis/redis-state.js';
-import { sessions } from '../../logic/kv/redis/table-swap-scenarios.js';
-import { CacheWorld, range } from './cache-world.js';
+import { MAX_REDIS_CHANGE_BYTES } from '../../../src/core/base/limits.ts';
+import { ownEffects } from '../../../src/core/logic/kv/operations/command.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { Applier, type ApplierOptions } from '../../../src/core/runtime/replica/applier.ts';
+import { encodeEffects, RedisState } from '../../logic/kv/redis/redis-state.ts';
+import { sessions } from '../../logic/kv/redis/table-swap-scenarios.ts';
+import { CacheWorld, range } from './cache-world.ts';
 
 it('a SWAPDB that cannot fit one write is rejected before it reads a key, and advises other databases', () => {
   const world = new CacheWorld();

@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_WAITING_REQUESTS } from '../../../src/core/base/limits.js';
-import { PendingProposals } from '../../../src/core/runtime/replica/requests/pending-proposals.js';
-import type { Proposal } from '../../../src/core/runtime/replica/requests/request.js';
-import { put, ReplicaWorld } from '../../support/replica-world.js';
+import { MAX_WAITING_REQUESTS } from '../../../src/core/base/limits.ts';
+import { PendingProposals } from '../../../src/core/runtime/replica/requests/pending-proposals.ts';
+import type { Proposal } from '../../../src/core/runtime/replica/requests/request.ts';
+import { put, ReplicaWorld } from '../../support/replica-world.ts';
 
 function proposalOf(entry: Uint8Array, sequence = 1): Proposal {
   return {

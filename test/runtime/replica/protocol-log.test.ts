@@ -2,10 +2,10 @@
 
 import { expect, it, vi } from 'vitest';
 
-import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { ProtocolLog } from '../../../src/core/runtime/replica/protocol-log.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { ProtocolLog } from '../../../src/core/runtime/replica/protocol-log.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 it('a node that catches up logs its transfers once a second, and omits no other event', () => {
   const clock = new ManualScheduler();

@@ -4,8 +4,8 @@
  */
 
 import { describe, expect, it } from 'vitest';
-import { IDLE_AFTER_TICKS } from '../../../src/core/base/limits.js';
-import { increment, ReplicaWorld } from '../../support/replica-world.js';
+import { IDLE_AFTER_TICKS } from '../../../src/core/base/limits.ts';
+import { increment, ReplicaWorld } from '../../support/replica-world.ts';
 
 function quietShare(world: ReplicaWorld): number {
   const ticks = 300;

@@ -5,11 +5,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { ClientCommand, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { increment, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
-import { sweep } from '../../support/sweep.js';
+import type { ClientCommand, CommandReply } from '../../../src/core/logic/kv/operations/command.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { increment, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const SEEDS = sweep({ part: 10, whole: 30 });
 const STEPS = 250;

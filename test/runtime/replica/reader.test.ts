@@ -5,21 +5,21 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
 import {
   KEY_SORT_SLICE,
   SLICE_MS,
   IDLE_AFTER_TICKS,
   MAX_WAITING_REQUESTS,
   SCAN_SLICE,
-} from '../../../src/core/base/limits.js';
-import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
-import { SERVE } from '../../../src/core/runtime/replica/requests/leadership.js';
-import { Reader } from '../../../src/core/runtime/replica/requests/reader.js';
-import { SHUTTING_DOWN } from '../../../src/core/runtime/replica/requests/request.js';
-import type { RequestFor } from '../../../src/core/logic/wire/requests.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import { ReplicaWorld } from '../../support/replica-world.js';
+} from '../../../src/core/base/limits.ts';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.ts';
+import { SERVE } from '../../../src/core/runtime/replica/requests/leadership.ts';
+import { Reader } from '../../../src/core/runtime/replica/requests/reader.ts';
+import { SHUTTING_DOWN } from '../../../src/core/runtime/replica/requests/request.ts';
+import type { RequestFor } from '../../../src/core/logic/wire/requests.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { ReplicaWorld } from '../../support/replica-world.ts';
 
 const KEY_COUNT = 3 * KEY_SORT_SLICE + 1;
 const SCAN: RequestFor<'reader'> = {

@@ -5,11 +5,11 @@ import { describe, expect, it } from 'vitest';
 import {
   decodeEvents,
   type RedisEvent,
-} from '../../../src/core/logic/redis-commands/batch/events.js';
-import { REDIS_MESSAGE_HISTORY_BYTES } from '../../../src/core/base/limits.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../../src/core/logic/kv/model/format-constants.js';
-import { EventFeed } from '../../../src/core/runtime/replica/redis/event-feed.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
+} from '../../../src/core/logic/redis-commands/batch/events.ts';
+import { REDIS_MESSAGE_HISTORY_BYTES } from '../../../src/core/base/limits.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { EventFeed } from '../../../src/core/runtime/replica/redis/event-feed.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
 
 const LONG_KEY = 'k'.repeat(60_000);
 const BURST_COUNT = Math.ceil((2 * REDIS_MESSAGE_HISTORY_BYTES) / LONG_KEY.length);

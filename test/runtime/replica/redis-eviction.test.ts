@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 
-import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { exactLru, hitRateOf } from '../../logic/redis-commands/skewed-load.js';
-import { CacheWorld, inDb, range } from './cache-world.js';
-import { repliesOf } from './redis-world.js';
-import { replicaHitRate } from './skewed-cache.js';
+import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { evictedKeyCountOf } from '../../../src/core/logic/kv/redis/eviction.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { exactLru, hitRateOf } from '../../logic/redis-commands/skewed-load.ts';
+import { CacheWorld, inDb, range } from './cache-world.ts';
+import { repliesOf } from './redis-world.ts';
+import { replicaHitRate } from './skewed-cache.ts';
 
 const KiB = 1_024;
 const OOM = expect.stringMatching(/^OOM /) as string;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { RESERVE_CREDIT_MS } from '../../../src/core/base/limits.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { RedisWorld, repliesOf, type Line } from './redis-world.js';
+import { RESERVE_CREDIT_MS } from '../../../src/core/base/limits.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { RedisWorld, repliesOf, type Line } from './redis-world.ts';
 
 const REJECTED = expect.stringMatching(/^(OOM|MISCONF) /) as string;
 const MiB = 2 ** 20;

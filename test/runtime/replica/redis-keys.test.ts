@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import type { Check, Operation, Statement } from '../../../src/core/logic/kv/operations/index.js';
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import type { Check, Operation, Statement } from '../../../src/core/logic/kv/operations/index.ts';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
 import {
   add,
   chunksOf,
@@ -14,8 +14,8 @@ import {
   expire,
   loadChunks,
   set,
-} from '../../logic/kv/redis/redis-state.js';
-import { increment, put, ReplicaWorld } from '../../support/replica-world.js';
+} from '../../logic/kv/redis/redis-state.ts';
+import { increment, put, ReplicaWorld } from '../../support/replica-world.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const DELETE: Statement = { kind: 'delete', keys: ['café'] };

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/logic/kv/model/format-constants.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { batchOf, RedisWorld, repliesOf, type Line } from './redis-world.js';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { batchOf, RedisWorld, repliesOf, type Line } from './redis-world.ts';
 
 const LAST = 'last';
 /** The backlog outlasts a sweep, which takes a few writes to the disk. */

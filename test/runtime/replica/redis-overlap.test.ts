@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import * as scenarios from './overlap-scenarios.js';
+import * as scenarios from './overlap-scenarios.ts';
 
 describe('G9: a round that arrives while another is in flight', () => {
   it.each([

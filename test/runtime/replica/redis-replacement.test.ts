@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
-import { STAGING_LEASE_MS, STAGING_TAKEOVER_MS } from '../../../src/core/base/limits.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { range } from './cache-world.js';
-import { repliesOf } from './redis-world.js';
-import * as scenarios from './replacement-scenarios.js';
+import { STAGING_LEASE_MS, STAGING_TAKEOVER_MS } from '../../../src/core/base/limits.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { chunksOf, loadChunks } from '../../logic/kv/redis/redis-state.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { range } from './cache-world.ts';
+import { repliesOf } from './redis-world.ts';
+import * as scenarios from './replacement-scenarios.ts';
 
 const { exchangeOf, ReplacingWorld, staged } = scenarios;
 const PAGE = 'x'.repeat(10_000);

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { MAX_SESSION_REPLY_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { increment } from '../../support/replica-world.js';
-import { RedisWorld, repliesOf } from './redis-world.js';
+import { MAX_SESSION_REPLY_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { increment } from '../../support/replica-world.ts';
+import { RedisWorld, repliesOf } from './redis-world.ts';
 
 const MiB = 2 ** 20;
 

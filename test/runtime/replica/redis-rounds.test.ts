@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { REDIS_TRIAL_WORK } from '../../../src/core/base/limits.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { increment, put } from '../../support/replica-world.js';
-import { RedisWorld, repliesOf, type Line } from './redis-world.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { REDIS_TRIAL_WORK } from '../../../src/core/base/limits.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { increment, put } from '../../support/replica-world.ts';
+import { RedisWorld, repliesOf, type Line } from './redis-world.ts';
 
 const times = (count: number, line: string) => Array.from({ length: count }, () => line.split(' '));
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
 import {
   cachesNoOldValue,
   cachesNoOldValueAfterAReset,
@@ -15,7 +15,7 @@ import {
   LONG,
   Shop,
   showsNoUndecidedCall,
-} from './variable-scenarios.js';
+} from './variable-scenarios.ts';
 
 describe('while a call is replicated, a read', () => {
   it('sees nothing of it in the variables', showsNoUndecidedCall);

@@ -1,13 +1,13 @@
 /** Sends batches of Redis commands to replicas in virtual time, as a gateway does. */
 
-import { encodeBatch, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { decodeEvents } from '../../../src/core/logic/redis-commands/batch/events.js';
+import { encodeBatch, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import { decodeEvents } from '../../../src/core/logic/redis-commands/batch/events.ts';
 import {
   decodeResults,
   type BatchResult,
-} from '../../../src/core/logic/redis-commands/batch/results.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+} from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 /** A string is one command, split at its spaces. */
 export type Line = string | Unit;

@@ -5,10 +5,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RELAY_TIMEOUT_MS } from '../../../src/core/base/limits.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import type { RequestOf } from '../../../src/core/logic/wire/requests.js';
-import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { RELAY_TIMEOUT_MS } from '../../../src/core/base/limits.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import type { RequestOf } from '../../../src/core/logic/wire/requests.ts';
+import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 interface Setting {
   readonly world: ReplicaWorld;

@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../../src/core/base/limits.ts';
 import {
   RelayedRequests,
   type Relayed,
-} from '../../../src/core/runtime/replica/requests/relayed-requests.js';
+} from '../../../src/core/runtime/replica/requests/relayed-requests.ts';
 
 const MiB = 1024 * 1024;
 

@@ -3,10 +3,10 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { MAX_COMPARED_STATE_BYTES } from '../../../src/core/base/limits.js';
-import { defineMachine } from '../../../src/core/index.js';
-import { CORRECT_MACHINES, forgetfulBook } from '../../logic/machine/machines.js';
-import { machineCluster } from './machine-cluster.js';
+import { MAX_COMPARED_STATE_BYTES } from '../../../src/core/base/limits.ts';
+import { defineMachine } from '../../../src/core/index.ts';
+import { CORRECT_MACHINES, forgetfulBook } from '../../logic/machine/machines.ts';
+import { machineCluster } from './machine-cluster.ts';
 
 // oxlint-disable-next-line no-restricted-properties -- Reading the clock is the mistake under test.
 const now = (): number => Date.now();

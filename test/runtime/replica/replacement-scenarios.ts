@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { CacheWorld, range } from './cache-world.js';
-import { repliesOf } from './redis-world.js';
+import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { CacheWorld, range } from './cache-world.ts';
+import { repliesOf } from './redis-world.ts';
 
 /** An empty prefix is the empty word between two spaces. */
 export const exchangeOf = (prefix = '', rest = 'all 0 1') =>

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { LARGE_DATA_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import { RedisState } from '../../logic/kv/redis/redis-state.js';
-import { increment } from '../../support/replica-world.js';
-import { RedisWorld } from './redis-world.js';
+import { LARGE_DATA_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { RedisState } from '../../logic/kv/redis/redis-state.ts';
+import { increment } from '../../support/replica-world.ts';
+import { RedisWorld } from './redis-world.ts';
 
 const DISTANCES = { pointBytes: 20_000, keptBytes: 10_000 };
 const times = (count: number, line: (at: number) => string) =>

@@ -4,8 +4,8 @@
 
 import { describe, expect, it, vi } from 'vitest';
 
-import { IDLE_AFTER_TICKS } from '../../../src/core/base/limits.js';
-import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { IDLE_AFTER_TICKS } from '../../../src/core/base/limits.ts';
+import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 function number(node: ReplicaNode, key: string): bigint | undefined {
   const found = node.stateMachine.store.get(key);

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+import { increment, put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 
 function counter(node: ReplicaNode): bigint | undefined {
   const found = node.stateMachine.store.get('n');

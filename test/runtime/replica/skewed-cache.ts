@@ -2,11 +2,11 @@
 
 import { expect } from 'vitest';
 
-import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.js';
-import { KEY_OVERHEAD_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { hitRateOf, type SkewedLoad } from '../../logic/redis-commands/skewed-load.js';
-import { CacheWorld, inDb, range } from './cache-world.js';
-import { repliesOf } from './redis-world.js';
+import type { EvictionPolicy } from '../../../src/core/logic/kv/model/eviction.ts';
+import { KEY_OVERHEAD_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { hitRateOf, type SkewedLoad } from '../../logic/redis-commands/skewed-load.ts';
+import { CacheWorld, inDb, range } from './cache-world.ts';
+import { repliesOf } from './redis-world.ts';
 
 export const PAGE = 'x'.repeat(500);
 const PAGE_BYTES = KEY_OVERHEAD_BYTES + 'page:0000000'.length + PAGE.length;

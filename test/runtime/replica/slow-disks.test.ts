@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type { ReplicaNode } from '../../support/replica-world.js';
-import { batchOf, RedisWorld } from './redis-world.js';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { ReplicaNode } from '../../support/replica-world.ts';
+import { batchOf, RedisWorld } from './redis-world.ts';
 
 const WRITE: Operation = { kind: 'delete', keys: ['a'], condition: undefined };
 const INCR: Operation = { kind: 'redis', batch: batchOf(['INCR n']) };

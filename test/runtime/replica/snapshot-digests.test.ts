@@ -2,13 +2,13 @@
 
 import { expect, it, vi } from 'vitest';
 
-import type { FrozenState } from '../../../src/core/logic/kv/frozen-state.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { KEPT_DIGESTS, SLICE_MS } from '../../../src/core/base/limits.js';
-import { SnapshotDigests } from '../../../src/core/runtime/replica/snapshot/snapshot-digests.js';
-import { DIGEST_FORMAT } from '../../../src/core/logic/wire/snapshot-codec.js';
-import { applyNext, HEAD, largeState, snapshotOf } from '../../support/large-state.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import type { FrozenState } from '../../../src/core/logic/kv/frozen-state.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { KEPT_DIGESTS, SLICE_MS } from '../../../src/core/base/limits.ts';
+import { SnapshotDigests } from '../../../src/core/runtime/replica/snapshot/snapshot-digests.ts';
+import { DIGEST_FORMAT } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { applyNext, HEAD, largeState, snapshotOf } from '../../support/large-state.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 function newDigests(stateMachine = largeState(), head = (): typeof HEAD | undefined => HEAD) {
   const scheduler = new ManualScheduler();

@@ -2,17 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import { CHUNK_TIMEOUT_MS, CHUNKS_PER_SOURCE } from '../../../src/core/base/limits.js';
-import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { SnapshotOffer } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { SnapshotFetcher } from '../../../src/core/runtime/replica/snapshot/snapshot-fetcher.js';
-import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.js';
-import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
-import type { SnapshotStore } from '../../../src/core/io/storage/snapshot/snapshot-store.js';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import { CHUNK_TIMEOUT_MS, CHUNKS_PER_SOURCE } from '../../../src/core/base/limits.ts';
+import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { SnapshotOffer } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { SnapshotFetcher } from '../../../src/core/runtime/replica/snapshot/snapshot-fetcher.ts';
+import { Snapshots } from '../../../src/core/runtime/replica/snapshot/snapshots.ts';
+import { SNAPSHOT_LAYOUT, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import type { SnapshotStore } from '../../../src/core/io/storage/snapshot/snapshot-store.ts';
 
 const STORE: SnapshotStore = {
   create: () => ({ write: () => undefined, finish: () => undefined, abandon: () => undefined }),

@@ -3,12 +3,12 @@
 import { crc32 } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { SLICE_MS } from '../../../src/core/base/limits.js';
-import { SnapshotLoader } from '../../../src/core/runtime/replica/snapshot/snapshot-loader.js';
-import { HEAD, largeState, snapshotOf } from '../../support/large-state.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
-import { MemorySnapshots } from '../../support/memory-snapshots.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { SLICE_MS } from '../../../src/core/base/limits.ts';
+import { SnapshotLoader } from '../../../src/core/runtime/replica/snapshot/snapshot-loader.ts';
+import { HEAD, largeState, snapshotOf } from '../../support/large-state.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
+import { MemorySnapshots } from '../../support/memory-snapshots.ts';
 
 const source = largeState();
 

@@ -5,12 +5,12 @@ import { expect, it } from 'vitest';
 import {
   SERVED_SNAPSHOT_HOLD_MS,
   MAX_LOG_BEHIND_SERVED_BYTES,
-} from '../../../src/core/base/limits.js';
-import { SnapshotSource } from '../../../src/core/runtime/replica/snapshot/snapshot-source.js';
-import type { ChunkMessage } from '../../../src/core/logic/wire/relay-codec.js';
-import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
-import { MemorySnapshots } from '../../support/memory-snapshots.js';
+} from '../../../src/core/base/limits.ts';
+import { SnapshotSource } from '../../../src/core/runtime/replica/snapshot/snapshot-source.ts';
+import type { ChunkMessage } from '../../../src/core/logic/wire/relay-codec.ts';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
+import { MemorySnapshots } from '../../support/memory-snapshots.ts';
 
 const encoder = new SnapshotEncoder(9);
 const CHUNKS = [encoder.encode({ kind: 'sessions', sessions: [] }).slice(), encoder.end().slice()];

@@ -1,26 +1,26 @@
 /** A trimmed log: replicas take snapshots, start from them, and serve them to lagging nodes. */
 
-import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.ts';
 import { describe, expect, it, vi } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { SCAN_SLICE, SERVED_SNAPSHOT_HOLD_MS, TICK_MS } from '../../../src/core/base/limits.js';
-import { FetchBackoff } from '../../../src/core/runtime/replica/snapshot/fetch-backoff.js';
-import { PEER_SILENCE_MS } from '../../../src/core/runtime/replica/snapshot/peer-responses.js';
-import { MIN_SCRUB_INTERVAL_MS } from '../../../src/core/runtime/replica/snapshot/snapshot-scrubber.js';
-import { RECLAIM_DELAY_MS } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import { SERVE } from '../../../src/core/runtime/replica/requests/leadership.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { SCAN_SLICE, SERVED_SNAPSHOT_HOLD_MS, TICK_MS } from '../../../src/core/base/limits.ts';
+import { FetchBackoff } from '../../../src/core/runtime/replica/snapshot/fetch-backoff.ts';
+import { PEER_SILENCE_MS } from '../../../src/core/runtime/replica/snapshot/peer-responses.ts';
+import { MIN_SCRUB_INTERVAL_MS } from '../../../src/core/runtime/replica/snapshot/snapshot-scrubber.ts';
+import { RECLAIM_DELAY_MS } from '../../../src/core/runtime/replica/snapshot/snapshotter.ts';
+import { SERVE } from '../../../src/core/runtime/replica/requests/leadership.ts';
 import {
   DEFAULT_TABLE_LIMITS,
   Proposer,
-} from '../../../src/core/runtime/replica/requests/proposer.js';
-import type { ClientCommand } from '../../../src/core/logic/wire/client-messages.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type { ReplicaNode } from '../../support/replica-world.js';
-import { ReplicaWorld } from '../../support/replica-world.js';
+} from '../../../src/core/runtime/replica/requests/proposer.ts';
+import type { ClientCommand } from '../../../src/core/logic/wire/client-messages.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { ReplicaNode } from '../../support/replica-world.ts';
+import { ReplicaWorld } from '../../support/replica-world.ts';
 
 /** A snapshot after every 40 puts or so, with 20 of them left in the log. */
 const DISTANCES = { pointBytes: 4_000, keptBytes: 2_000 };

@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { MAX_FROZEN_BYTES, SNAPSHOT_PAUSE_MS } from '../../../src/core/base/limits.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.js';
-import { Snapshotter } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import type { SnapshotStore } from '../../../src/core/io/storage/snapshot/snapshot-store.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { MAX_FROZEN_BYTES, SNAPSHOT_PAUSE_MS } from '../../../src/core/base/limits.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import type { Consensus } from '../../../src/core/runtime/replica/ports/consensus.ts';
+import { Snapshotter } from '../../../src/core/runtime/replica/snapshot/snapshotter.ts';
+import type { SnapshotStore } from '../../../src/core/io/storage/snapshot/snapshot-store.ts';
 
 const POINT_BYTES = 1_000;
 const TEXT = 'x'.repeat(100_000);

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { LOG_PAGE_BYTES } from '../../../src/core/base/limits.js';
-import { archiveStateOf } from '../../../src/core/logic/kv/archive-state.js';
-import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.js';
-import { StampedWorld, START_MS } from '../../tools/archive/archived-world.js';
-import { RedisWorld, repliesOf } from './redis-world.js';
+import { LOG_PAGE_BYTES } from '../../../src/core/base/limits.ts';
+import { archiveStateOf } from '../../../src/core/logic/kv/archive-state.ts';
+import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.ts';
+import { StampedWorld, START_MS } from '../../tools/archive/archived-world.ts';
+import { RedisWorld, repliesOf } from './redis-world.ts';
 
 const READ = { kind: 'decidedLog', fromIdx: 0 } as const;
 

@@ -5,12 +5,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_TICKS_AT_ONCE } from '../../../src/core/base/limits.js';
+import { MAX_TICKS_AT_ONCE } from '../../../src/core/base/limits.ts';
 import {
   TickDriver,
   type TickDriverOptions,
-} from '../../../src/core/runtime/replica/tick-driver.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/runtime/replica/tick-driver.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 function driven(options: Pick<TickDriverOptions, 'quietTicks'> = {}) {
   const scheduler = new ManualScheduler();

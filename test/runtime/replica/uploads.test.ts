@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.js';
-import { Uploads } from '../../../src/core/runtime/replica/redis/uploads.js';
-import type { Read } from '../../../src/core/runtime/replica/requests/request.js';
+import { uploadReference } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { Uploads } from '../../../src/core/runtime/replica/redis/uploads.ts';
+import type { Read } from '../../../src/core/runtime/replica/requests/request.ts';
 
 const EXPIRIES_PER_SECOND = 20;
 const TOTAL_BYTES = 8;

@@ -6,10 +6,10 @@ import {
   MAX_LIBRARY_VARIABLE_BYTES,
   MAX_SHARED_READ_BYTES,
   REDIS_TRIAL_WORK,
-} from '../../../src/core/base/limits.js';
-import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.js';
-import { unitOf } from '../../logic/redis-commands/local-redis.js';
-import { batchOf, RedisWorld, repliesOf, type Line } from './redis-world.js';
+} from '../../../src/core/base/limits.ts';
+import { decodeResults } from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { batchOf, RedisWorld, repliesOf, type Line } from './redis-world.ts';
 
 /** Each function first allocates as many bytes as its argument says, which costs work but little time. */
 const LIBRARY = `#!lua name=shop

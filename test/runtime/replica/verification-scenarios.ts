@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type { OmnikvError } from '../../../src/core/base/errors.js';
-import { MAX_COMPARED_STATE_BYTES } from '../../../src/core/base/limits.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { machineCluster } from './machine-cluster.js';
+import type { OmnikvError } from '../../../src/core/base/errors.ts';
+import { MAX_COMPARED_STATE_BYTES } from '../../../src/core/base/limits.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { machineCluster } from './machine-cluster.ts';
 
 type Cluster = ReturnType<typeof machineCluster>;
 

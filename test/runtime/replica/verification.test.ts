@@ -3,16 +3,16 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { MAX_COMPARED_STATE_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_COMPARED_STATE_BYTES } from '../../../src/core/base/limits.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import { MAX_RECORDED_RESULTS } from '../../../src/core/logic/kv/operations/machine.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { CORRECT_MACHINES } from '../../logic/machine/machines.js';
-import { machineCluster } from './machine-cluster.js';
-import * as scenarios from './verification-scenarios.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { MAX_RECORDED_RESULTS } from '../../../src/core/logic/kv/operations/machine.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { CORRECT_MACHINES } from '../../logic/machine/machines.ts';
+import { machineCluster } from './machine-cluster.ts';
+import * as scenarios from './verification-scenarios.ts';
 
 const { assertStopped, balancesIn, bankWith, stoppedByAnotherFee } = scenarios;
 const thrice = <Value>(value: Value): Value[] => [value, value, value];

@@ -2,14 +2,14 @@
 
 import { beforeEach, expect, it } from 'vitest';
 
-import { ABANDONED_CHECK_MS, ABANDONED_WATCH_MS } from '../../../src/core/base/limits.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
+import { ABANDONED_CHECK_MS, ABANDONED_WATCH_MS } from '../../../src/core/base/limits.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { PORT_SERVICES } from '../../../src/core/io/port-services/index.ts';
 import {
   AbandonedHalves,
   type AbandonedHalvesOptions,
-} from '../../../src/core/runtime/server/succession/abandoned-halves.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/runtime/server/succession/abandoned-halves.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const CLUSTER_ID = 'a'.repeat(32);
 let scheduler: ManualScheduler;

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { abandon } from '../../../src/core/runtime/server/abandonment.js';
-import { fakeSurvivor, REQUEST, type SurvivorFacts } from '../../support/abandonment.js';
+import { abandon } from '../../../src/core/runtime/server/abandonment.ts';
+import { fakeSurvivor, REQUEST, type SurvivorFacts } from '../../support/abandonment.ts';
 
 it('narrows for 60 s, and changes nothing when it is only asked to check', () => {
   const { node, narrowed } = fakeSurvivor();

@@ -1,23 +1,23 @@
 /** What a node makes of the reports of several archives. The bug bank shares these stories. */
 
-import { renderAll } from '../../../src/core/base/advice/index.js';
-import { labFindings } from '../../support/lab-status.js';
+import { renderAll } from '../../../src/core/base/advice/index.ts';
+import { labFindings } from '../../support/lab-status.ts';
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { MAX_ARCHIVES } from '../../../src/core/base/limits.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
-import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.js';
+import { MAX_ARCHIVES } from '../../../src/core/base/limits.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.ts';
+import type { ClusterStatus } from '../../../src/core/management/admin/status/cluster-status.ts';
 import {
   archiveLines,
   archiveOf,
   archiveProblemOf,
-} from '../../../src/core/management/admin/status/archive-health.js';
-import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
-import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
+} from '../../../src/core/management/admin/status/archive-health.ts';
+import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.ts';
+import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.ts';
 
 const HEALTHY = { keepFromIdx: 7, ageMs: 0, windowStartMs: 5_000, gapCount: 0 };
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { parseServerArguments } from '../../../src/core/runtime/server/arguments.js';
+import { parseServerArguments } from '../../../src/core/runtime/server/arguments.ts';
 
 describe('the arguments of a node', () => {
   it('name a directory and a pid, and may say how it was started', () => {

@@ -10,18 +10,18 @@ import {
   AUDIT_FAILURE_INTERVAL_MS,
   AUDIT_INTERVAL_MS,
   AUDIT_REPEAT_INTERVAL_MS,
-} from '../../../src/core/base/limits.js';
-import { AuditLog, DONE } from '../../../src/core/io/platform/audit-log.js';
-import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
-import { DECLARATIONS, type Operation } from '../../../src/core/logic/kv/operations/index.js';
-import type { OperationReply } from '../../../src/core/logic/kv/operations/replies.js';
+} from '../../../src/core/base/limits.ts';
+import { AuditLog, DONE } from '../../../src/core/io/platform/audit-log.ts';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.ts';
+import { DECLARATIONS, type Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { OperationReply } from '../../../src/core/logic/kv/operations/replies.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../src/core/logic/wire/client-messages.js';
-import { auditOf } from '../../../src/core/logic/wire/requests.js';
-import { AuditLines } from '../../support/audit-lines.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
+import { auditOf } from '../../../src/core/logic/wire/requests.ts';
+import { AuditLines } from '../../support/audit-lines.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const ALICE = { role: 'admin', name: 'alice' } as const;
 const BY_ALICE = { event: 'audit', credential: 'admin alice', user: null, address: '10.0.0.7' };

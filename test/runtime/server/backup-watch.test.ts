@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { archiveProblemOf } from '../../../src/core/management/admin/status/archive-health.js';
-import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.js';
-import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
-import { ARCHIVE_STORIES } from './archive-stories.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import { archiveProblemOf } from '../../../src/core/management/admin/status/archive-health.ts';
+import { BackupWatch } from '../../../src/core/runtime/server/monitor/backup-watch.ts';
+import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.ts';
+import { ARCHIVE_STORIES } from './archive-stories.ts';
 
 const HEALTHY = { keepFromIdx: 7, ageMs: 1_000, windowStartMs: 5_000, gapCount: 1 };
 

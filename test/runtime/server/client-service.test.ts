@@ -4,21 +4,21 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
-import { ClientService } from '../../../src/core/runtime/server/client-service.js';
-import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
-import { VirtualTime } from '../client/virtual-time.js';
-import type { HandOverOutcome } from '../../../src/core/runtime/replica/requests/hand-over.js';
-import type { ReplySink } from '../../../src/core/runtime/replica/requests/request.js';
+import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.ts';
+import { ClientService } from '../../../src/core/runtime/server/client-service.ts';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.ts';
+import { VirtualTime } from '../client/virtual-time.ts';
+import type { HandOverOutcome } from '../../../src/core/runtime/replica/requests/hand-over.ts';
+import type { ReplySink } from '../../../src/core/runtime/replica/requests/request.ts';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,
-} from '../../../src/core/io/transport/accepted-client.js';
+} from '../../../src/core/io/transport/accepted-client.ts';
 import type {
   ClientRequestBody,
   ReceivedRequest,
   ServerReply,
-} from '../../../src/core/logic/wire/index.js';
+} from '../../../src/core/logic/wire/index.ts';
 
 class FakeConnection {
   readonly sent: ServerReply[] = [];

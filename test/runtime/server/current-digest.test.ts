@@ -4,7 +4,7 @@
 
 import { expect, it } from 'vitest';
 
-import { CurrentDigest } from '../../../src/core/runtime/server/current-digest.js';
+import { CurrentDigest } from '../../../src/core/runtime/server/current-digest.ts';
 
 /** A state with the given number of keys, which counts how often its digest is computed. */
 class State {

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { archiverName, SMOKE_TEST_OFFER } from '../../../src/core/io/founding/index.js';
-import { EnrollingMember } from '../../support/enrolling-member.js';
+import { archiverName, SMOKE_TEST_OFFER } from '../../../src/core/io/founding/index.ts';
+import { EnrollingMember } from '../../support/enrolling-member.ts';
 
 const NAME = archiverName('s3://acme/shop');
 

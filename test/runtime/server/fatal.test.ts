@@ -4,11 +4,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { systemError } from '../../../src/core/base/system-error.js';
-import { AssertionError } from '../../../src/core/base/assert.js';
-import type { FailureFile } from '../../../src/core/io/config/run-file.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { FatalHandler, toFailure } from '../../../src/core/runtime/server/fatal.js';
+import { systemError } from '../../../src/core/base/system-error.ts';
+import { AssertionError } from '../../../src/core/base/assert.ts';
+import type { FailureFile } from '../../../src/core/io/config/run-file.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { FatalHandler, toFailure } from '../../../src/core/runtime/server/fatal.ts';
 
 const EMFILE = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
 

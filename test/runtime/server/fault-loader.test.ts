@@ -6,13 +6,13 @@ import {
   encodeLinksFile,
   NO_LINKS,
   type LinksFile,
-} from '../../../src/core/io/config/links-file.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
-import { FaultLoader } from '../../../src/core/runtime/server/fault-loader.js';
-import { FaultyDisk } from '../../../src/core/runtime/server/faulty-disk.js';
-import { CUT } from '../../../src/core/logic/wire/link-fault.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/io/config/links-file.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.ts';
+import { FaultLoader } from '../../../src/core/runtime/server/fault-loader.ts';
+import { FaultyDisk } from '../../../src/core/runtime/server/faulty-disk.ts';
+import { CUT } from '../../../src/core/logic/wire/link-fault.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 let file: Partial<LinksFile> | undefined;
 let scheduler: ManualScheduler;

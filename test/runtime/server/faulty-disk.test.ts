@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { FaultyDisk, type DiskPorts } from '../../../src/core/runtime/server/faulty-disk.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { FaultyDisk, type DiskPorts } from '../../../src/core/runtime/server/faulty-disk.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const BYTES = new Uint8Array(1);
 const ignore = (): void => undefined;

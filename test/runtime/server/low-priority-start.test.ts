@@ -2,9 +2,9 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../../../src/core/base/limits.js';
-import { LowPriorityStart } from '../../../src/core/runtime/server/low-priority-start.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../../../src/core/base/limits.ts';
+import { LowPriorityStart } from '../../../src/core/runtime/server/low-priority-start.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 let scheduler: ManualScheduler;
 let isLowPriority: boolean;

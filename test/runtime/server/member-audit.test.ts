@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { AUDIT_MEMBER_CHANGE_MS } from '../../../src/core/base/limits.js';
-import { MemberAudit } from '../../../src/core/runtime/server/access/member-audit.js';
-import { AuditLines } from '../../support/audit-lines.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { AUDIT_MEMBER_CHANGE_MS } from '../../../src/core/base/limits.ts';
+import { MemberAudit } from '../../../src/core/runtime/server/access/member-audit.ts';
+import { AuditLines } from '../../support/audit-lines.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const ALICE = { credential: 'local', address: 'local', claimedLogin: 'alice' };
 const REMOVAL = { members: [1, 2], added: [], removed: [3], removedAddresses: ['db3:16664'] };

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { NodeMemory } from '../../../src/core/runtime/server/memory-budget.js';
+import { NodeMemory } from '../../../src/core/runtime/server/memory-budget.ts';
 
 const MiB = 2 ** 20;
 

@@ -2,18 +2,18 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { parseHttpAddress } from '../../../src/core/io/config/http-address.js';
-import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { OmniPaxosStatus } from '../../../src/core/logic/omnipaxos/omnipaxos.js';
-import { isRunCommand } from '../../../src/core/io/platform/ports/run-command.js';
-import { PeerProgress } from '../../../src/core/runtime/replica/peer-progress.js';
-import { Exposition, Histogram } from '../../../src/core/runtime/server/monitor/exposition.js';
+import { parseHttpAddress } from '../../../src/core/io/config/http-address.ts';
+import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { OmniPaxosStatus } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { isRunCommand } from '../../../src/core/io/platform/ports/run-command.ts';
+import { PeerProgress } from '../../../src/core/runtime/replica/peer-progress.ts';
+import { Exposition, Histogram } from '../../../src/core/runtime/server/monitor/exposition.ts';
 import {
   whyNotReady,
   type ReadinessSource,
-} from '../../../src/core/runtime/server/monitor/readiness.js';
-import { RequestTimer } from '../../../src/core/runtime/server/monitor/request-meter.js';
-import type { Symptom } from '../../../src/core/logic/wire/node-status.js';
+} from '../../../src/core/runtime/server/monitor/readiness.ts';
+import { RequestTimer } from '../../../src/core/runtime/server/monitor/request-meter.ts';
+import type { Symptom } from '../../../src/core/logic/wire/node-status.ts';
 
 describe('the text format', () => {
   it('escapes labels, and omits samples without a value', () => {

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { parseFailureFile, parseRunFile } from '../../../src/core/io/config/run-file.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { RunDirectory } from '../../../src/core/runtime/server/run-directory.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { parseFailureFile, parseRunFile } from '../../../src/core/io/config/run-file.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { RunDirectory } from '../../../src/core/runtime/server/run-directory.ts';
 
 let directory = '';
 

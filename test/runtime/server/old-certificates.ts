@@ -2,17 +2,17 @@
 
 import { expect } from 'vitest';
 
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import { identityUri, type Identity } from '../../../src/core/base/identity.js';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import { identityUri, type Identity } from '../../../src/core/base/identity.ts';
 import {
   createKey,
   renewalAnswerCodec,
   successorRequestCodec,
-} from '../../../src/core/io/certificates/index.js';
-import { offerByCertificate, PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
-import { NO_ACCESS, type AccessState } from '../../../src/core/logic/kv/model/access.js';
-import { NEVER_ROTATED, type Phase } from '../../../src/core/logic/kv/model/authority.js';
-import { SuccessorRenewals } from '../../../src/core/runtime/server/authority/successor-renewals.js';
+} from '../../../src/core/io/certificates/index.ts';
+import { offerByCertificate, PORT_SERVICES } from '../../../src/core/io/port-services/index.ts';
+import { NO_ACCESS, type AccessState } from '../../../src/core/logic/kv/model/access.ts';
+import { NEVER_ROTATED, type Phase } from '../../../src/core/logic/kv/model/authority.ts';
+import { SuccessorRenewals } from '../../../src/core/runtime/server/authority/successor-renewals.ts';
 
 export const [OWN_ID, OLD_ID, OLDER_ID, OTHER_ID] = ['a', 'b', 'c', 'd'].map((digit) =>
   digit.repeat(32),

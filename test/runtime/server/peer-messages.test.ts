@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../src/core/base/limits.ts';
 import {
   canRelayTo,
   canSendChunkTo,
   sendRelay,
-} from '../../../src/core/runtime/server/peer-messages.js';
-import { encodeRelay, type RelayMessage } from '../../../src/core/logic/wire/index.js';
+} from '../../../src/core/runtime/server/peer-messages.ts';
+import { encodeRelay, type RelayMessage } from '../../../src/core/logic/wire/index.ts';
 
 const MiB = 1024 * 1024;
 

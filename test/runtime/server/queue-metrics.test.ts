@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_NAMED_QUEUES } from '../../../src/core/base/limits.js';
-import { expectationOf, EXPECTATIONS } from '../../../src/core/logic/kv/expectations.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.js';
-import { QueueWatch } from '../../../src/core/runtime/server/queues/queue-watch.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+import { MAX_NAMED_QUEUES } from '../../../src/core/base/limits.ts';
+import { expectationOf, EXPECTATIONS } from '../../../src/core/logic/kv/expectations.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { Exposition } from '../../../src/core/runtime/server/monitor/exposition.ts';
+import { QueueWatch } from '../../../src/core/runtime/server/queues/queue-watch.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const SCRAPE_MS = 15_000;
 const HOUR_MS = 3_600_000;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import type { GatewayNotice, GatewayReport } from '../../../src/core/logic/wire/node-status.js';
-import { gatewaysOf } from '../../../src/core/management/admin/status/gateway-overview.js';
-import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
-import { Lockouts } from '../../../src/core/runtime/server/monitor/lockouts.js';
-import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.js';
-import { labSummary } from '../../support/lab-status.js';
+import type { GatewayNotice, GatewayReport } from '../../../src/core/logic/wire/node-status.ts';
+import { gatewaysOf } from '../../../src/core/management/admin/status/gateway-overview.ts';
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.ts';
+import { Lockouts } from '../../../src/core/runtime/server/monitor/lockouts.ts';
+import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.ts';
+import { labSummary } from '../../support/lab-status.ts';
 
 let nowMs = 0;
 const clock = { nowMs: () => nowMs };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { checkReservedIds } from '../../../src/core/runtime/server/access/reserved-ids.js';
+import { checkReservedIds } from '../../../src/core/runtime/server/access/reserved-ids.ts';
 
 const NEXT = [1, 2, 4];
 const LEADER = {

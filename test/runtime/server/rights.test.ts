@@ -6,36 +6,36 @@
 import type { TLSSocket } from 'node:tls';
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import { identityUri, type Caller } from '../../../src/core/base/identity.js';
-import { formatSerialNumber } from '../../../src/core/io/certificates/certificate-fields.js';
-import { authenticate } from '../../../src/core/io/transport/tls/tls-context.js';
-import { limitedTo, type ClientOffer } from '../../../src/core/logic/kv/model/access.js';
-import { decodeChanges } from '../../../src/core/logic/kv/model/change.js';
-import { ROLES, type Role } from '../../../src/core/logic/kv/model/rights.js';
-import type { AccessChange } from '../../../src/core/logic/kv/operations/access.js';
-import { DECLARATIONS, type Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { ClientService } from '../../../src/core/runtime/server/client-service.js';
-import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
-import { VirtualTime } from '../client/virtual-time.js';
-import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.js';
+import { identityUri, type Caller } from '../../../src/core/base/identity.ts';
+import { formatSerialNumber } from '../../../src/core/io/certificates/certificate-fields.ts';
+import { authenticate } from '../../../src/core/io/transport/tls/tls-context.ts';
+import { limitedTo, type ClientOffer } from '../../../src/core/logic/kv/model/access.ts';
+import { decodeChanges } from '../../../src/core/logic/kv/model/change.ts';
+import { ROLES, type Role } from '../../../src/core/logic/kv/model/rights.ts';
+import type { AccessChange } from '../../../src/core/logic/kv/operations/access.ts';
+import { DECLARATIONS, type Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { ClientService } from '../../../src/core/runtime/server/client-service.ts';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.ts';
+import { VirtualTime } from '../client/virtual-time.ts';
+import { RequestMeter } from '../../../src/core/runtime/server/monitor/request-meter.ts';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,
-} from '../../../src/core/io/transport/accepted-client.js';
+} from '../../../src/core/io/transport/accepted-client.ts';
 import type {
   ClientRequestBody,
   ServerReply,
-} from '../../../src/core/logic/wire/client-messages.js';
-import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.js';
-import { REQUESTS, type RequestKind } from '../../../src/core/logic/wire/requests.js';
-import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.js';
+} from '../../../src/core/logic/wire/client-messages.ts';
+import { PROTOCOL_VERSIONS } from '../../../src/core/logic/wire/handshake-codec.ts';
+import { REQUESTS, type RequestKind } from '../../../src/core/logic/wire/requests.ts';
+import { put, ReplicaWorld, type ReplicaNode } from '../../support/replica-world.ts';
 import {
   checkOldCertificate,
   KEPT,
   OLD_CERTIFICATE_ROWS,
   OLD_ID,
   OWN_ID,
-} from './old-certificates.js';
+} from './old-certificates.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const NOT_ALLOWED = { kind: 'refused', code: 'OMNIKV_NOT_ALLOWED' };

@@ -5,13 +5,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { KnownRoster } from '../../../src/core/io/config/addresses-file.js';
-import { AddressBook } from '../../../src/core/runtime/server/access/address-book.js';
+import type { KnownRoster } from '../../../src/core/io/config/addresses-file.ts';
+import { AddressBook } from '../../../src/core/runtime/server/access/address-book.ts';
 import {
   admitInOrder,
   nextRosterChange,
-} from '../../../src/core/runtime/server/access/roster-plan.js';
-import { AccessLog } from '../../support/access-state.js';
+} from '../../../src/core/runtime/server/access/roster-plan.ts';
+import { AccessLog } from '../../support/access-state.ts';
 
 const nextChange = (log: AccessLog, addresses: Record<number, string> = {}) =>
   nextRosterChange(log.state, log.configuration, (pid) => addresses[pid]);

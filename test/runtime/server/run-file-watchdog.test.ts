@@ -14,12 +14,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { nodeScheduler as scheduler } from '../../../src/core/io/platform/node/node-scheduler.js';
-import { RunFileWatchdog } from '../../../src/core/runtime/server/run-file-watchdog.js';
-import { RunDirectory } from '../../../src/core/runtime/server/run-directory.js';
-import { memoryLogger, type LogLine } from '../../io/transport/fixtures.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { nodeScheduler as scheduler } from '../../../src/core/io/platform/node/node-scheduler.ts';
+import { RunFileWatchdog } from '../../../src/core/runtime/server/run-file-watchdog.ts';
+import { RunDirectory } from '../../../src/core/runtime/server/run-directory.ts';
+import { memoryLogger, type LogLine } from '../../io/transport/fixtures.ts';
 
 const workingDirectory = process.cwd();
 let root: string;

@@ -1,13 +1,13 @@
 /** Restored clusters of one node each, at the addresses of an old cluster's members, in virtual time. */
 
-import { ABANDONED_CHECK_MS } from '../../../src/core/base/limits.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
+import { ABANDONED_CHECK_MS } from '../../../src/core/base/limits.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { PORT_SERVICES } from '../../../src/core/io/port-services/index.ts';
 import {
   Siblings,
   type SiblingsOptions,
-} from '../../../src/core/runtime/server/succession/siblings.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/runtime/server/succession/siblings.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const identityOf = (clusterId: string) => ({ clusterId, role: 'node', pid: 1, serial: 0 }) as const;
 

@@ -2,9 +2,9 @@
 
 import { beforeEach, expect, it } from 'vitest';
 
-import { ABANDONED_WATCH_MS } from '../../../src/core/base/limits.js';
-import { warningOf } from '../../../src/core/logic/wire/node-conditions.js';
-import { SiblingWorld } from './sibling-world.js';
+import { ABANDONED_WATCH_MS } from '../../../src/core/base/limits.ts';
+import { warningOf } from '../../../src/core/logic/wire/node-conditions.ts';
+import { SiblingWorld } from './sibling-world.ts';
 
 let world: SiblingWorld;
 

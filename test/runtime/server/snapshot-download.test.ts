@@ -4,17 +4,17 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { downloadSnapshot } from '../../../src/core/tools/backup/download-snapshot.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
+import { downloadSnapshot } from '../../../src/core/tools/backup/download-snapshot.ts';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
 import {
   MAX_SNAPSHOT_PIECES_IN_FLIGHT,
   SNAPSHOT_DOWNLOAD_IDLE_MS,
   SNAPSHOT_PIECE_BYTES,
-} from '../../../src/core/base/limits.js';
-import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.js';
-import { snapshotFile } from '../../../src/core/io/storage/index.js';
-import type { RequestOf } from '../../../src/core/logic/wire/requests.js';
-import { VirtualTime } from '../client/virtual-time.js';
+} from '../../../src/core/base/limits.ts';
+import { SnapshotDownload } from '../../../src/core/runtime/server/snapshot-download.ts';
+import { snapshotFile } from '../../../src/core/io/storage/index.ts';
+import type { RequestOf } from '../../../src/core/logic/wire/requests.ts';
+import { VirtualTime } from '../client/virtual-time.ts';
 
 const SNAPSHOT_IDX = 7;
 const piece = (position: number) =>

@@ -1,13 +1,13 @@
 /** Nodes of an old cluster and of its successor, whose calls are delivered in memory. */
 
-import type { NodeIdentity } from '../../../src/core/base/identity.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { PORT_SERVICES } from '../../../src/core/io/port-services/index.js';
+import type { NodeIdentity } from '../../../src/core/base/identity.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { PORT_SERVICES } from '../../../src/core/io/port-services/index.ts';
 import type {
   Succession,
   SuccessionOptions,
-} from '../../../src/core/runtime/server/succession/succession.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/runtime/server/succession/succession.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 export const [OLD, NEW] = ['a'.repeat(32), 'b'.repeat(32)] as const;
 /** The restore was this long before the world's clock began. */

@@ -5,18 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import type { Cluster } from '../../../src/core/management/cluster/index.js';
-import { ignoreSuccessor } from '../../../src/core/management/cluster/ignore-successor.js';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import type { Cluster } from '../../../src/core/management/cluster/index.ts';
+import { ignoreSuccessor } from '../../../src/core/management/cluster/ignore-successor.ts';
 import {
   QuorumWatch,
   type QuorumWatchOptions,
-} from '../../../src/core/runtime/server/monitor/quorum-watch.js';
-import { Retirement } from '../../../src/core/runtime/server/succession/retirement.js';
-import { Succession } from '../../../src/core/runtime/server/succession/succession.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
-import { NEW, OLD, RESTORE_AGE_MS, SuccessionWorld } from './succession-world.js';
+} from '../../../src/core/runtime/server/monitor/quorum-watch.ts';
+import { Retirement } from '../../../src/core/runtime/server/succession/retirement.ts';
+import { Succession } from '../../../src/core/runtime/server/succession/succession.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
+import { NEW, OLD, RESTORE_AGE_MS, SuccessionWorld } from './succession-world.ts';
 
 let world: SuccessionWorld;
 beforeEach(() => void (world = new SuccessionWorld(Succession)));

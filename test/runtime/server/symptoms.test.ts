@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { MeasuredSyncPace } from '../../../src/core/io/platform/node/measured-sync-pace.js';
-import { DiskWatch } from '../../../src/core/runtime/server/monitor/disk-watch.js';
-import { SymptomWatch } from '../../../src/core/runtime/server/monitor/symptom-watch.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { entry, StorageBench } from '../../support/storage-bench.js';
+import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { MeasuredSyncPace } from '../../../src/core/io/platform/node/measured-sync-pace.ts';
+import { DiskWatch } from '../../../src/core/runtime/server/monitor/disk-watch.ts';
+import { SymptomWatch } from '../../../src/core/runtime/server/monitor/symptom-watch.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { entry, StorageBench } from '../../support/storage-bench.ts';
 
 const MiB = 2 ** 20;
 const TICK_MS = 10;

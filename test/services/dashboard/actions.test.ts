@@ -1,7 +1,7 @@
 /** The actions that the dashboard's page can run, and how they are reported. */
 
 import { describe, expect, it } from 'vitest';
-import { ActionRunner, type CommandResult } from '../../../src/core/services/dashboard/actions.js';
+import { ActionRunner, type CommandResult } from '../../../src/core/services/dashboard/actions.ts';
 
 const DONE: CommandResult = { status: 0, stdout: '', stderr: '' };
 

@@ -6,9 +6,9 @@
 import type { Server } from 'node:http';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Guard, keyOf, newSecret, TOKEN_PATH } from '../../../src/core/services/dashboard/guard.js';
-import { serveRoutes, listenForPages, portOf } from '../../../src/core/services/dashboard/http.js';
-import { readCode } from '../../../src/core/services/dashboard/requests.js';
+import { Guard, keyOf, newSecret, TOKEN_PATH } from '../../../src/core/services/dashboard/guard.ts';
+import { serveRoutes, listenForPages, portOf } from '../../../src/core/services/dashboard/http.ts';
+import { readCode } from '../../../src/core/services/dashboard/requests.ts';
 
 const TOKEN = newSecret();
 let server: Server;

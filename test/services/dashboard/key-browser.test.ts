@@ -1,14 +1,14 @@
 /** The key browser reads a bounded page at a bounded rate, from current and older nodes. */
 
 import { expect, it } from 'vitest';
-import type { Client, Request, Value } from '../../../src/core/runtime/client/index.js';
-import { KeyBrowser } from '../../../src/core/services/dashboard/key-browser.js';
-import type { KeyQuery, RedisPosition } from '../../../src/core/services/dashboard/key-listing.js';
-import { readKeyQuery } from '../../../src/core/services/dashboard/requests.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { ListedTicket } from '../../../src/core/logic/wire/client-messages.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { answerBatch } from '../../tools/redis-transfer/local-client.js';
+import type { Client, Request, Value } from '../../../src/core/runtime/client/index.ts';
+import { KeyBrowser } from '../../../src/core/services/dashboard/key-browser.ts';
+import type { KeyQuery, RedisPosition } from '../../../src/core/services/dashboard/key-listing.ts';
+import { readKeyQuery } from '../../../src/core/services/dashboard/requests.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { ListedTicket } from '../../../src/core/logic/wire/client-messages.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { answerBatch } from '../../tools/redis-transfer/local-client.ts';
 
 /** Answers the requests of the key browser. Its clock stands still. */
 class FakeCluster {

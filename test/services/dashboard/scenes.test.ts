@@ -1,9 +1,9 @@
 /** How polls of a cluster become the scenes that `top` and the dashboard show. */
 
 import { describe, expect, it } from 'vitest';
-import { Scenes, type DetailedScene } from '../../../src/core/services/dashboard/scenes.js';
-import type { PastEvent } from '../../../src/core/management/admin/events/past-events.js';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.js';
+import { Scenes, type DetailedScene } from '../../../src/core/services/dashboard/scenes.ts';
+import type { PastEvent } from '../../../src/core/management/admin/events/past-events.ts';
+import { labPicture, labStatus, type Lab } from '../../support/lab-status.ts';
 
 const WHOLE: Lab = { nodes: 3, leader: 1 };
 

@@ -1,8 +1,8 @@
 /** The dashboard exports its actions as a test that replays them. */
 
 import { expect, it } from 'vitest';
-import type { ActionRecord } from '../../../src/core/services/dashboard/scene.js';
-import { testFileOf } from '../../../src/core/services/dashboard/test-file.js';
+import type { ActionRecord } from '../../../src/core/services/dashboard/scene.ts';
+import { testFileOf } from '../../../src/core/services/dashboard/test-file.ts';
 
 function action(atMs: number, line: string, state: ActionRecord['state'] = 'done'): ActionRecord {
   return { id: atMs, atMs, words: line.split(' '), command: line, state, answer: undefined };

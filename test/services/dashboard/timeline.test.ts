@@ -1,9 +1,9 @@
 /** The history of the last ten minutes, and its size limit. */
 
 import { expect, it } from 'vitest';
-import type { Scene } from '../../../src/core/services/dashboard/scene.js';
-import { Timeline } from '../../../src/core/services/dashboard/timeline.js';
-import { labPicture } from '../../support/lab-status.js';
+import type { Scene } from '../../../src/core/services/dashboard/scene.ts';
+import { Timeline } from '../../../src/core/services/dashboard/timeline.ts';
+import { labPicture } from '../../support/lab-status.ts';
 
 const POLL_MS = 200;
 const PICTURE = labPicture({ nodes: 3, leader: 1 });

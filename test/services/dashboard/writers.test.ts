@@ -1,9 +1,9 @@
 /** The dashboard's writers report the outcome of each write, and leave nothing behind. */
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Request } from '../../../src/core/runtime/client/index.js';
-import { Writers, type WritingClient } from '../../../src/core/services/dashboard/writers.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import type { Request } from '../../../src/core/runtime/client/index.ts';
+import { Writers, type WritingClient } from '../../../src/core/services/dashboard/writers.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
 
 /** A cluster whose writes end as the test says. */
 class Store {

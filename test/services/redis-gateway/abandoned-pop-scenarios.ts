@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
 import {
   SimulatedCluster,
   type CommandLine,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 /** A cluster whose followers a test freezes, so that the leader appends pops but cannot decide them. */
 export class Outage {

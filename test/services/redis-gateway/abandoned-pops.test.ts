@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import * as scenarios from './abandoned-pop-scenarios.js';
-import { Outage } from './abandoned-pop-scenarios.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import * as scenarios from './abandoned-pop-scenarios.ts';
+import { Outage } from './abandoned-pop-scenarios.ts';
 
 const BINARY = 'x\r\n$1\r\n,\xff';
 

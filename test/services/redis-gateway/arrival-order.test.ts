@@ -2,15 +2,15 @@
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import * as scenarios from './arrival-scenarios.js';
-import { CHECK, contains, delay, publishInScript } from './arrival-scenarios.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import * as scenarios from './arrival-scenarios.ts';
+import { CHECK, contains, delay, publishInScript } from './arrival-scenarios.ts';
 import {
   SimulatedCluster,
   type CommandLine,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 const COUNTS = 'omnikv.subscribers';
 const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { Request } from '../../../src/core/runtime/client/client.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { Request } from '../../../src/core/runtime/client/client.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 /** Delays the batches that contain `text`, either before they leave or when their answer arrives. */
 export function delay(

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import { AssertionCounter } from '../../../src/core/base/assert.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+import { AssertionCounter } from '../../../src/core/base/assert.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 /** Three connections share a batch, and the second has a bug that answers each command twice. */
 export async function closesOneConnection(command: string): Promise<void> {

@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest';
 
-import { assertRule } from '../../../src/core/base/assert.js';
+import { assertRule } from '../../../src/core/base/assert.ts';
 import {
   gatewaysOf,
   gatewayToJson,
-} from '../../../src/core/management/admin/status/gateway-overview.js';
-import { Client, type Request } from '../../../src/core/runtime/client/client.js';
-import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.js';
-import { labSummary } from '../../support/lab-status.js';
+} from '../../../src/core/management/admin/status/gateway-overview.ts';
+import { Client, type Request } from '../../../src/core/runtime/client/client.ts';
+import { ReportedGateways } from '../../../src/core/runtime/server/monitor/reported-gateways.ts';
+import { labSummary } from '../../support/lab-status.ts';
 import {
   GatewayReporter,
   type ReporterOptions,
-} from '../../../src/core/services/redis-gateway/process/gateway-reporter.js';
-import { clusterSink } from '../../../src/core/services/redis-gateway/process/report-sinks.js';
-import { closesOneConnection } from './assertion-scenarios.js';
+} from '../../../src/core/services/redis-gateway/process/gateway-reporter.ts';
+import { clusterSink } from '../../../src/core/services/redis-gateway/process/report-sinks.ts';
+import { closesOneConnection } from './assertion-scenarios.ts';
 
 it.each([
   ['a write', 'INCR b'],

@@ -5,9 +5,9 @@ import { expect, it } from 'vitest';
 import {
   AUDIT_FAILURE_BURST_LINES,
   AUDIT_FAILURE_INTERVAL_MS,
-} from '../../../src/core/base/limits.js';
-import { AuditLines } from '../../support/audit-lines.js';
-import { GatewayHarness } from './gateway-harness.js';
+} from '../../../src/core/base/limits.ts';
+import { AuditLines } from '../../support/audit-lines.ts';
+import { GatewayHarness } from './gateway-harness.ts';
 
 const BY_CLIENT = { event: 'audit', credential: 'writer app', user: null, address: 'test' };
 

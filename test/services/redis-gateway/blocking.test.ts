@@ -2,15 +2,15 @@
 
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../../src/core/base/limits.js';
-import { sweep } from '../../support/sweep.js';
-import * as emptyPops from './empty-pop-scenarios.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../../src/core/base/limits.ts';
+import { sweep } from '../../support/sweep.ts';
+import * as emptyPops from './empty-pop-scenarios.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let gateway: SimulatedGateway;

@@ -2,15 +2,15 @@
 
 import { expect, it } from 'vitest';
 
-import { busyClientLines } from '../../../src/cli/views/draw-busy-clients.js';
-import type { ClientTraffic } from '../../../src/core/logic/wire/client-traffic.js';
-import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
-import { busyClientsOf } from '../../../src/core/management/admin/status/busy-clients.js';
-import type { ClusterOverview } from '../../../src/core/management/admin/status/cluster-overview.js';
-import { Client, type Request } from '../../../src/core/runtime/client/client.js';
-import { TrafficReports } from '../../../src/core/runtime/server/monitor/traffic-reports.js';
-import { withTraffic } from '../../../src/core/services/redis-gateway/process/report-sinks.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+import { busyClientLines } from '../../../src/cli/views/draw-busy-clients.ts';
+import type { ClientTraffic } from '../../../src/core/logic/wire/client-traffic.ts';
+import type { GatewayReport } from '../../../src/core/logic/wire/node-status.ts';
+import { busyClientsOf } from '../../../src/core/management/admin/status/busy-clients.ts';
+import type { ClusterOverview } from '../../../src/core/management/admin/status/cluster-overview.ts';
+import { Client, type Request } from '../../../src/core/runtime/client/client.ts';
+import { TrafficReports } from '../../../src/core/runtime/server/monitor/traffic-reports.ts';
+import { withTraffic } from '../../../src/core/services/redis-gateway/process/report-sinks.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const pings = (count: number): string[] => Array<string>(count).fill('PING');
 

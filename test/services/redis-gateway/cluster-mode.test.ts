@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { TestSocket } from './gateway-harness.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { TestSocket } from './gateway-harness.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 async function announced(cluster: SimulatedCluster, host: string, clusterMode = true) {
   const gateway = cluster.startGateway({}, { clusterMode });

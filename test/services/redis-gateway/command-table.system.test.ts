@@ -5,24 +5,24 @@ import { join } from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { COMMAND_GROUPS } from '../../../src/core/logic/redis-commands/model/command-groups.js';
+import { COMMAND_GROUPS } from '../../../src/core/logic/redis-commands/model/command-groups.ts';
 import {
   parseReplies,
   type Exchange,
   type WireReply,
-} from '../../logic/redis-commands/differential/exchange.js';
+} from '../../logic/redis-commands/differential/exchange.ts';
 import {
   withRealRedis,
   type RedisVersion,
-} from '../../logic/redis-commands/differential/real-redis.js';
+} from '../../logic/redis-commands/differential/real-redis.ts';
 import {
   IS_RECORDING,
   readRecording,
   writeRecording,
-} from '../../logic/redis-commands/differential/recording.js';
-import { COMMAND_RIGHTS } from './command-rights.js';
-import { GatewayHarness } from './gateway-harness.js';
-import { encodeArguments } from './resp-streams.js';
+} from '../../logic/redis-commands/differential/recording.ts';
+import { COMMAND_RIGHTS } from './command-rights.ts';
+import { GatewayHarness } from './gateway-harness.ts';
+import { encodeArguments } from './resp-streams.ts';
 
 const harness = new GatewayHarness();
 const omnikv: Exchange = async (commands) => {

@@ -2,13 +2,13 @@
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let gateway: SimulatedGateway;

@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 
-import type { World } from '../../../src/core/tools/simulator/world.js';
-import * as scenarios from './read-scenarios.js';
-import type { SimulatedOptions, TestConnection } from './simulated-gateway.js';
+import type { World } from '../../../src/core/tools/simulator/world.ts';
+import * as scenarios from './read-scenarios.ts';
+import type { SimulatedOptions, TestConnection } from './simulated-gateway.ts';
 
 const { reading, depose } = scenarios;
 

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { Crowds } from '../../../src/core/services/redis-gateway/requests/crowds.js';
-import { Prng, seededRandom } from '../../../src/core/tools/simulator/base/prng.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+import { Crowds } from '../../../src/core/services/redis-gateway/requests/crowds.ts';
+import { Prng, seededRandom } from '../../../src/core/tools/simulator/base/prng.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const [LANE, OTHER_LANE] = [1, 2];
 

@@ -3,15 +3,15 @@ import { connect } from 'node:net';
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
-import { withRealRedis } from '../../logic/redis-commands/differential/real-redis.js';
+import { withRealRedis } from '../../logic/redis-commands/differential/real-redis.ts';
 import {
   IS_RECORDING,
   readRecording,
   writeRecording,
-} from '../../logic/redis-commands/differential/recording.js';
-import { TempCluster } from '../../support/temp-cluster.js';
-import { compareGateway } from './gateway-comparison.js';
-import { casesOf } from './library-scripts.js';
+} from '../../logic/redis-commands/differential/recording.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
+import { compareGateway } from './gateway-comparison.ts';
+import { casesOf } from './library-scripts.ts';
 
 /**
  * A lock and a rate limiter in the manner of the libraries. A recording cannot use the libraries' own

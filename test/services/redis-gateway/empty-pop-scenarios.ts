@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import { SimulatedCluster } from './simulated-gateway.js';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 /** The worker's last pop has timed out. */
 async function idleWorker() {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { SimulatedCluster } from './simulated-gateway.js';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const PAGE = 'x'.repeat(900);
 

@@ -2,13 +2,13 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import type { Request } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { BatchReader } from '../../../src/core/logic/redis-commands/batch/batch.js';
-import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import { GatewayHarness } from './gateway-harness.js';
-import { encodeArguments } from './resp-streams.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import type { Request } from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { BatchReader } from '../../../src/core/logic/redis-commands/batch/batch.ts';
+import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.ts';
+import { GatewayHarness } from './gateway-harness.ts';
+import { encodeArguments } from './resp-streams.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let gateway: SimulatedGateway;

@@ -4,9 +4,9 @@ import { setImmediate } from 'node:timers/promises';
 
 import { expect, test } from 'vitest';
 
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { SimulatedCluster, type TestConnection } from './simulated-gateway.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { SimulatedCluster, type TestConnection } from './simulated-gateway.ts';
 
 const NO_QUORUM = /^-(?:NOREPLICAS|MASTERDOWN) /;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { SimulatedCluster } from './simulated-gateway.js';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 it('the expiry of a field is one event, aborts an EXEC, and invalidates a cache', async () => {
   const cluster = new SimulatedCluster('fields');

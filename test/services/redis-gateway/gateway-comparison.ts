@@ -2,26 +2,26 @@
 
 import { realpathSync } from 'node:fs';
 
-import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.js';
+import type { ProtocolVersion } from '../../../src/core/logic/redis-commands/model/reply.ts';
 import {
   TIME_SLOT_MS,
   type Choices,
   type Command,
   type Generator,
   type Normalizer,
-} from '../../logic/redis-commands/differential/choices.js';
-import { expectRepliesOfRedis } from '../../logic/redis-commands/differential/compare.js';
-import { SocketExchange } from '../../logic/redis-commands/differential/exchange.js';
+} from '../../logic/redis-commands/differential/choices.ts';
+import { expectRepliesOfRedis } from '../../logic/redis-commands/differential/compare.ts';
+import { SocketExchange } from '../../logic/redis-commands/differential/exchange.ts';
 import {
   GENERATORS,
   GENERATORS_7_0,
-} from '../../logic/redis-commands/differential/generators/index.js';
-import { slotOf } from '../../logic/redis-commands/differential/generators/keys.js';
-import { withoutSpelling } from '../../logic/redis-commands/differential/normalizers.js';
-import { randomDialogue } from '../../logic/redis-commands/differential/random-dialogue.js';
-import type { RedisVersion } from '../../logic/redis-commands/differential/real-redis.js';
-import type { TempCluster } from '../../support/temp-cluster.js';
-import type { ScriptCase } from './library-scripts.js';
+} from '../../logic/redis-commands/differential/generators/index.ts';
+import { slotOf } from '../../logic/redis-commands/differential/generators/keys.ts';
+import { withoutSpelling } from '../../logic/redis-commands/differential/normalizers.ts';
+import { randomDialogue } from '../../logic/redis-commands/differential/random-dialogue.ts';
+import type { RedisVersion } from '../../logic/redis-commands/differential/real-redis.ts';
+import type { TempCluster } from '../../support/temp-cluster.ts';
+import type { ScriptCase } from './library-scripts.ts';
 
 export interface GatewayComparison {
   readonly protocol: ProtocolVersion;

@@ -3,15 +3,15 @@
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 
-import { Client, type Request, type Sender } from '../../../src/core/runtime/client/client.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeRandom } from '../../../src/core/io/platform/node/node-random.js';
+import { Client, type Request, type Sender } from '../../../src/core/runtime/client/client.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeRandom } from '../../../src/core/io/platform/node/node-random.ts';
 import {
   Gateway,
   type GatewayOptions,
-} from '../../../src/core/services/redis-gateway/gateway/gateway.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/services/redis-gateway/gateway/gateway.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 /** The gateway's end of a connection. The test plays the client. */
 export class TestSocket {

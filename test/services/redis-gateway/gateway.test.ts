@@ -4,12 +4,12 @@ import {
   CLIENT_READ_TIMEOUT_MS,
   MAX_GATEWAY_REPLY_BYTES,
   MAX_REDIS_WAITING_BYTES,
-} from '../../../src/core/base/limits.js';
-import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import { sweep } from '../../support/sweep.js';
-import { prng } from '../../logic/wire/mutation.js';
-import { GatewayHarness } from './gateway-harness.js';
-import { encodeCommand, mutatedStream, randomChunks } from './resp-streams.js';
+} from '../../../src/core/base/limits.ts';
+import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.ts';
+import { sweep } from '../../support/sweep.ts';
+import { prng } from '../../logic/wire/mutation.ts';
+import { GatewayHarness } from './gateway-harness.ts';
+import { encodeCommand, mutatedStream, randomChunks } from './resp-streams.ts';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { REPLIES_DATABASE } from '../../../src/core/logic/kv/model/format-constants.js';
-import { HELD_REPLY_TTL_MS } from '../../../src/core/base/limits.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import { REPLIES_DATABASE } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { HELD_REPLY_TTL_MS } from '../../../src/core/base/limits.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 const MiB = 2 ** 20;
 

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, test } from 'vitest';
 
-import { hasRedis7 } from '../../logic/redis-commands/differential/real-redis.js';
-import { sweep } from '../../support/sweep.js';
-import { TempCluster } from '../../support/temp-cluster.js';
-import { compareGateway } from './gateway-comparison.js';
-import { libraryScripts } from './library-scripts.js';
+import { hasRedis7 } from '../../logic/redis-commands/differential/real-redis.ts';
+import { sweep } from '../../support/sweep.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
+import { compareGateway } from './gateway-comparison.ts';
+import { libraryScripts } from './library-scripts.ts';
 
 const STEP_COUNT = sweep({ part: 1_000, whole: 40_000 });
 

@@ -2,14 +2,14 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import type { Request } from '../../../src/core/runtime/client/index.js';
-import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
+import type { Request } from '../../../src/core/runtime/client/index.ts';
+import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let gateway: SimulatedGateway;

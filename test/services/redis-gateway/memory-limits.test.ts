@@ -2,11 +2,11 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.js';
-import { memoryLimitsFor } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import { GatewayHarness } from './gateway-harness.js';
-import { encodeCommand } from './resp-streams.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+import { MAX_REDIS_VALUE_BYTES } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { memoryLimitsFor } from '../../../src/core/services/redis-gateway/model/memory-limits.ts';
+import { GatewayHarness } from './gateway-harness.ts';
+import { encodeCommand } from './resp-streams.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

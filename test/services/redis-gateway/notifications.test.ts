@@ -6,7 +6,7 @@ import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 const SETTING = 'notify-keyspace-events';
 const NOPERM: unknown = expect.stringMatching(/^-NOPERM /);

@@ -3,12 +3,12 @@
 import type { Socket } from 'node:net';
 import { expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { DEFAULT_START_TIMEOUT_MS, REDIS_USER_CHECK_MS } from '../../../src/core/base/limits.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
-import { OpenAccess } from '../../../src/core/services/redis-gateway/process/open-access.js';
-import { GatewayHarness, TestSocket } from './gateway-harness.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { DEFAULT_START_TIMEOUT_MS, REDIS_USER_CHECK_MS } from '../../../src/core/base/limits.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
+import { OpenAccess } from '../../../src/core/services/redis-gateway/process/open-access.ts';
+import { GatewayHarness, TestSocket } from './gateway-harness.ts';
 
 function openPort() {
   const harness = new GatewayHarness({ maxConnections: 2 });

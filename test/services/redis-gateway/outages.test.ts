@@ -2,9 +2,9 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');
 

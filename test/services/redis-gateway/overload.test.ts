@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { HostLink } from '../../../src/core/tools/simulator/network/host-link.js';
-import { SimulatedCluster, type TestConnection } from './simulated-gateway.js';
+import { HostLink } from '../../../src/core/tools/simulator/network/host-link.ts';
+import { SimulatedCluster, type TestConnection } from './simulated-gateway.ts';
 
 const VALUE = 'x'.repeat(20_000);
 /** The link carries 50 values a second. */

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { limitedTo } from '../../../src/core/logic/kv/model/access.js';
-import { commonPrefixes } from '../../../src/core/logic/kv/model/prefixes.js';
-import { levelOf } from '../../../src/core/logic/kv/operations/index.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+import { limitedTo } from '../../../src/core/logic/kv/model/access.ts';
+import { commonPrefixes } from '../../../src/core/logic/kv/model/prefixes.ts';
+import { levelOf } from '../../../src/core/logic/kv/operations/index.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 export const SHOP = limitedTo(['shop:', 'café:', 'cart:']);
 

@@ -3,18 +3,18 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { addSecondPassword } from '../../../src/core/management/admin/members/access.js';
-import { checkOffer, levelOfUsers, limitedTo } from '../../../src/core/logic/kv/model/access.js';
+import { addSecondPassword } from '../../../src/core/management/admin/members/access.ts';
+import { checkOffer, levelOfUsers, limitedTo } from '../../../src/core/logic/kv/model/access.ts';
 import {
   commonPrefixes,
   covers,
   withoutOverlaps,
-} from '../../../src/core/logic/kv/model/prefixes.js';
-import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { libraryOf } from '../../logic/redis-commands/function-scenarios.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import * as scenarios from './prefix-scenarios.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+} from '../../../src/core/logic/kv/model/prefixes.ts';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { libraryOf } from '../../logic/redis-commands/function-scenarios.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import * as scenarios from './prefix-scenarios.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const { SHOP } = scenarios;
 const NOPERM: unknown = expect.stringMatching(/^-NOPERM /);

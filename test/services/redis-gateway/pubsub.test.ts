@@ -2,14 +2,14 @@
 
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { CLIENT_READ_TIMEOUT_MS, REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.js';
-import { getsTheLastMessageWithoutBeingUncounted } from './arrival-scenarios.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { CLIENT_READ_TIMEOUT_MS, REDIS_SUBSCRIBERS_TTL_MS } from '../../../src/core/base/limits.ts';
+import { getsTheLastMessageWithoutBeingUncounted } from './arrival-scenarios.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let gateway: SimulatedGateway;

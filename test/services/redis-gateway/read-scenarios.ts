@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import { SimulatedCluster, type SimulatedOptions } from './simulated-gateway.js';
+import { SimulatedCluster, type SimulatedOptions } from './simulated-gateway.ts';
 
 /** Starts a gateway that has read often enough to choose its followers. Every hop takes `hopMs`. */
 export async function reading(options: SimulatedOptions & { readonly hopMs?: number } = {}) {

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import type { GatewayReport } from '../../../src/core/logic/wire/node-status.js';
-import { GatewayWatch } from '../../../src/core/runtime/server/monitor/gateway-watch.js';
-import { fileSink } from '../../../src/core/services/redis-gateway/process/report-sinks.js';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import type { GatewayReport } from '../../../src/core/logic/wire/node-status.ts';
+import { GatewayWatch } from '../../../src/core/runtime/server/monitor/gateway-watch.ts';
+import { fileSink } from '../../../src/core/services/redis-gateway/process/report-sinks.ts';
 
 const NOW_MS = 1_700_000_000_000;
 const REPORT = { state: 'ready', osPid: process.pid, atEpochMs: NOW_MS } as GatewayReport;

@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { realClock } from '../../../src/core/io/platform/node/real-time.js';
-import { Client } from '../../../src/core/runtime/client/client.js';
+import { realClock } from '../../../src/core/io/platform/node/real-time.ts';
+import { Client } from '../../../src/core/runtime/client/client.ts';
 import {
   GatewayReporter,
   type ReporterOptions,
-} from '../../../src/core/services/redis-gateway/process/gateway-reporter.js';
+} from '../../../src/core/services/redis-gateway/process/gateway-reporter.ts';
 
 it('a gateway whose report hangs on the disk does not stay ready with an old probe', async () => {
   const clock = vi.spyOn(realClock, 'nowMs').mockReturnValue(0);

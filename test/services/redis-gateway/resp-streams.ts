@@ -4,9 +4,9 @@ import {
   RequestParser,
   type Request,
   type RequestError,
-} from '../../../src/core/services/redis-gateway/resp/request-parser.js';
-import { mutate } from '../../logic/wire/mutation.js';
-import { encodeArguments } from '../../../src/core/services/gateway-simulator/process/resp.js';
+} from '../../../src/core/services/redis-gateway/resp/request-parser.ts';
+import { mutate } from '../../logic/wire/mutation.ts';
+import { encodeArguments } from '../../../src/core/services/gateway-simulator/process/resp.ts';
 
 export { encodeArguments };
 

@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 
-import { MAX_REDIS_INLINE_BYTES } from '../../../src/core/base/limits.js';
+import { MAX_REDIS_INLINE_BYTES } from '../../../src/core/base/limits.ts';
 import {
   errorReply,
   NULL_ARRAY,
   OK,
   type Reply,
-} from '../../../src/core/logic/redis-commands/model/reply.js';
-import { ReplyWriter } from '../../../src/core/logic/redis-commands/model/reply-writer.js';
-import { RequestParser } from '../../../src/core/services/redis-gateway/resp/request-parser.js';
-import { sweep } from '../../support/sweep.js';
-import { prng } from '../../logic/wire/mutation.js';
+} from '../../../src/core/logic/redis-commands/model/reply.ts';
+import { ReplyWriter } from '../../../src/core/logic/redis-commands/model/reply-writer.ts';
+import { RequestParser } from '../../../src/core/services/redis-gateway/resp/request-parser.ts';
+import { sweep } from '../../support/sweep.ts';
+import { prng } from '../../logic/wire/mutation.ts';
 import {
   encodeArguments,
   encodeCommand,
   mutatedStream,
   parseChunks,
   randomChunks,
-} from './resp-streams.js';
+} from './resp-streams.ts';
 
 const failure = (reason: string) => ({
   kind: 'protocol',

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { isEffectsEntry } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { contains, delay } from './arrival-scenarios.js';
-import { SimulatedCluster, type CommandLine } from './simulated-gateway.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { isEffectsEntry } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { contains, delay } from './arrival-scenarios.ts';
+import { SimulatedCluster, type CommandLine } from './simulated-gateway.ts';
 
 /** Blocks each command on a connection of its own, and lets all of them come to rest. */
 export async function blocked(...commands: string[]) {

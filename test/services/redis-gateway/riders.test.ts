@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 
-import { REDIS_BATCH_BYTES } from '../../../src/core/base/limits.js';
-import { contains, delay } from './arrival-scenarios.js';
-import * as scenarios from './rider-scenarios.js';
+import { REDIS_BATCH_BYTES } from '../../../src/core/base/limits.ts';
+import { contains, delay } from './arrival-scenarios.ts';
+import * as scenarios from './rider-scenarios.ts';
 
 const { blocked } = scenarios;
 

@@ -2,13 +2,13 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import { COMMAND_RIGHTS, SEED } from './command-rights.js';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import { COMMAND_RIGHTS, SEED } from './command-rights.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 type Args = readonly string[];
 

@@ -19,9 +19,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   gatewaySettings,
   rereadPassword,
-} from '../../../src/core/management/cluster/redis/gateway-settings.js';
-import { SecretFiles } from '../../../src/core/services/redis-gateway/process/secret-files.js';
-import { ManualScheduler } from '../../support/manual-scheduler.js';
+} from '../../../src/core/management/cluster/redis/gateway-settings.ts';
+import { SecretFiles } from '../../../src/core/services/redis-gateway/process/secret-files.ts';
+import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 let directory: string;
 let file: string;

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import type { Request } from '../../../src/core/runtime/client/index.js';
-import { tcpEndpoint } from '../../../src/core/base/endpoint.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import type { Request } from '../../../src/core/runtime/client/index.ts';
+import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 const GET_MASTER = 'sentinel get-master-addr-by-name mymaster';
 const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');

@@ -2,13 +2,13 @@
 
 import { beforeEach, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { sha1Of } from '../../../src/core/services/redis-gateway/pipeline/script-bodies.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { sha1Of } from '../../../src/core/services/redis-gateway/pipeline/script-bodies.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let first: SimulatedGateway;

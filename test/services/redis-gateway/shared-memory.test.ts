@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import { GatewayHarness, type TestSocket } from './gateway-harness.js';
-import { encodeCommand } from './resp-streams.js';
+import { DEFAULT_MEMORY_LIMITS } from '../../../src/core/services/redis-gateway/model/memory-limits.ts';
+import { GatewayHarness, type TestSocket } from './gateway-harness.ts';
+import { encodeCommand } from './resp-streams.ts';
 
 const KiB = 1024;
 const VALUE = 'v'.repeat(200 * KiB);

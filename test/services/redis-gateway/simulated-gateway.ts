@@ -5,32 +5,32 @@
 
 import assert from 'node:assert/strict';
 
-import type { Client, Request } from '../../../src/core/runtime/client/client.js';
-import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.js';
-import { createUser } from '../../../src/core/management/admin/members/access.js';
-import type { OmnikvError } from '../../../src/core/base/errors.js';
-import type { FlexibleQuorum } from '../../../src/core/base/membership.js';
-import type { UserOffer } from '../../../src/core/logic/kv/model/access.js';
+import type { Client, Request } from '../../../src/core/runtime/client/client.ts';
+import type { SnapshotDistances } from '../../../src/core/runtime/replica/snapshot/snapshotter.ts';
+import { createUser } from '../../../src/core/management/admin/members/access.ts';
+import type { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { FlexibleQuorum } from '../../../src/core/base/membership.ts';
+import type { UserOffer } from '../../../src/core/logic/kv/model/access.ts';
 import {
   argumentsOf,
   encodeArguments,
   ReplyParser,
   type CommandLine,
-} from '../../../src/core/services/gateway-simulator/process/resp.js';
-import { EventLoop } from '../../../src/core/services/gateway-simulator/process/event-loop.js';
+} from '../../../src/core/services/gateway-simulator/process/resp.ts';
+import { EventLoop } from '../../../src/core/services/gateway-simulator/process/event-loop.ts';
 import {
   readyLeaderOf,
   startGatewayProcess,
   type GatewayProcessOptions,
-} from '../../../src/core/services/gateway-simulator/process/gateway-process.js';
-import type { Gateway } from '../../../src/core/services/redis-gateway/gateway/gateway.js';
-import type { MemoryLimits } from '../../../src/core/services/redis-gateway/model/memory-limits.js';
-import type { Life } from '../../../src/core/tools/simulator/base/life.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import { calmPlan } from '../../tools/simulator/calm-cluster.js';
-import { TestSocket } from './gateway-harness.js';
+} from '../../../src/core/services/gateway-simulator/process/gateway-process.ts';
+import type { Gateway } from '../../../src/core/services/redis-gateway/gateway/gateway.ts';
+import type { MemoryLimits } from '../../../src/core/services/redis-gateway/model/memory-limits.ts';
+import type { Life } from '../../../src/core/tools/simulator/base/life.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { calmPlan } from '../../tools/simulator/calm-cluster.ts';
+import { TestSocket } from './gateway-harness.ts';
 
 export type { CommandLine };
 

@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 
-import type { Scheduler } from '../../../src/core/io/platform/ports/index.js';
-import { Users } from '../../../src/core/services/redis-gateway/events/users.js';
-import type { Batcher } from '../../../src/core/services/redis-gateway/requests/batcher.js';
+import type { Scheduler } from '../../../src/core/io/platform/ports/index.ts';
+import { Users } from '../../../src/core/services/redis-gateway/events/users.ts';
+import type { Batcher } from '../../../src/core/services/redis-gateway/requests/batcher.ts';
 
 const PENDING = { kind: 'discarded', error: 'LOADING omnikv is still verifying the password' };
 const RIGHT = { kind: 'command', reply: '*3\r\n:7\r\n:-1\r\n:0\r\n' };

@@ -2,32 +2,32 @@
 
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
 import {
   Recorder,
   type Discard,
-} from '../../../src/core/logic/redis-commands/execution/recorder.js';
-import { answerOf } from '../../../src/core/logic/redis-commands/batch/answers.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.js';
-import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { statisticsOf } from '../../../src/core/logic/redis-commands/statistics/node-statistics.js';
-import { SlowLog } from '../../../src/core/logic/redis-commands/statistics/slow-log.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
+} from '../../../src/core/logic/redis-commands/execution/recorder.ts';
+import { answerOf } from '../../../src/core/logic/redis-commands/batch/answers.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { findCommand } from '../../../src/core/logic/redis-commands/commands/table.ts';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { statisticsOf } from '../../../src/core/logic/redis-commands/statistics/node-statistics.ts';
+import { SlowLog } from '../../../src/core/logic/redis-commands/statistics/slow-log.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
 import {
   commandUnit,
   GATEWAY,
   transactionUnit,
-} from '../../../src/core/services/redis-gateway/model/units.js';
-import { DiscardLog } from '../../../src/core/runtime/replica/redis/discard-log.js';
-import { LocalRedis, unitOf } from '../../logic/redis-commands/local-redis.js';
-import { TestSocket } from './gateway-harness.js';
-import { encodeArguments } from './resp-streams.js';
+} from '../../../src/core/services/redis-gateway/model/units.ts';
+import { DiscardLog } from '../../../src/core/runtime/replica/redis/discard-log.ts';
+import { LocalRedis, unitOf } from '../../logic/redis-commands/local-redis.ts';
+import { TestSocket } from './gateway-harness.ts';
+import { encodeArguments } from './resp-streams.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 let cluster: SimulatedCluster;
 let gateway: SimulatedGateway;

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { STORED_SETTINGS } from '../../../src/core/logic/redis-commands/model/stored-settings.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+import { STORED_SETTINGS } from '../../../src/core/logic/redis-commands/model/stored-settings.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const PAGE = 'x'.repeat(900);
 const VALUES = {

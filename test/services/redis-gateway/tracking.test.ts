@@ -2,14 +2,14 @@
 
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { REDIS_TRACKING_LEASE_MS } from '../../../src/core/base/limits.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { REDIS_TRACKING_LEASE_MS } from '../../../src/core/base/limits.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 import {
   SimulatedCluster,
   type SimulatedGateway,
   type TestConnection,
-} from './simulated-gateway.js';
+} from './simulated-gateway.ts';
 
 const ALL = null;
 

@@ -2,8 +2,8 @@
 
 import { beforeAll, expect, it } from 'vitest';
 
-import { sealPayload } from '../../../src/core/logic/rdb/payload.js';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.js';
+import { sealPayload } from '../../../src/core/logic/rdb/payload.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
 const FREE = { charge: () => undefined, allocate: () => undefined };
 let cluster: SimulatedCluster;

@@ -2,14 +2,14 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { listUsers, revokeAccess } from '../../../src/core/management/admin/members/access.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
+import { listUsers, revokeAccess } from '../../../src/core/management/admin/members/access.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
 import {
   MAX_REDIS_COMMANDS_BEFORE_AUTH,
   MAX_REDIS_CONNECTIONS_BEFORE_AUTH,
   REDIS_AUTH_TIMEOUT_MS,
-} from '../../../src/core/base/limits.js';
-import { SimulatedCluster } from './simulated-gateway.js';
+} from '../../../src/core/base/limits.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const startingWith = (text: string): unknown => expect.stringMatching(new RegExp(`^${text}`));
 

@@ -17,13 +17,13 @@ import {
   latestUsers,
   openCatalog,
   searchArchive,
-} from '../../../src/core/tools/archive/index.js';
-import type { Change } from '../../../src/core/tools/archive/read/search.js';
-import { readOpenSnapshot } from '../../../src/core/tools/backup/read-snapshot.js';
-import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/index.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { sweep } from '../../support/sweep.js';
-import { ArchivedWorld, restored, START_MS } from './archived-world.js';
+} from '../../../src/core/tools/archive/index.ts';
+import type { Change } from '../../../src/core/tools/archive/read/search.ts';
+import { readOpenSnapshot } from '../../../src/core/tools/backup/read-snapshot.ts';
+import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/index.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { sweep } from '../../support/sweep.ts';
+import { ArchivedWorld, restored, START_MS } from './archived-world.ts';
 
 const at = (timeMs: number) => ({ kind: 'at', timeMs }) as const;
 const before = (idx: number) => ({ kind: 'before', idx }) as const;

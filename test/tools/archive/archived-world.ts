@@ -4,23 +4,23 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { runArchiver, type FollowOptions } from '../../../src/core/tools/archive/follow-cluster.js';
+import { runArchiver, type FollowOptions } from '../../../src/core/tools/archive/follow-cluster.ts';
 import {
   archiveSource,
   openCatalog,
   type ArchiveEvent,
   type Moment,
-} from '../../../src/core/tools/archive/index.js';
-import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.js';
-import { awaited } from '../../../src/core/tools/archive/real-store.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
-import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import { RedisWorld } from '../../runtime/replica/redis-world.js';
-import { until } from '../../support/until.js';
+} from '../../../src/core/tools/archive/index.ts';
+import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.ts';
+import { awaited } from '../../../src/core/tools/archive/real-store.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
+import { unpackEntries } from '../../../src/core/logic/wire/packed-entries.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import { decodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import { RedisWorld } from '../../runtime/replica/redis-world.ts';
+import { until } from '../../support/until.ts';
 
 export const START_MS = Date.parse('2026-01-01T00:00:00Z');
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';

@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
-import { digitsOf } from '../../../src/core/tools/archive/model/names.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.ts';
+import { digitsOf } from '../../../src/core/tools/archive/model/names.ts';
 import {
   encodeBlock,
   encodeFirst,
   LOG_END_1,
   LOG_HEAD_1,
   VERSION_MARK,
-} from '../../../src/core/tools/archive/model/records.js';
-import { replayMoment } from '../../../src/core/tools/archive/read/replay.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
-import { StoreError } from '../../../src/core/tools/object-store/store.js';
-import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.js';
-import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { archiveUnderWrongClocks, LATEST, Scenario, STORIES, YEAR_MS } from './scenarios.js';
+} from '../../../src/core/tools/archive/model/records.ts';
+import { replayMoment } from '../../../src/core/tools/archive/read/replay.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
+import { StoreError } from '../../../src/core/tools/object-store/store.ts';
+import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.ts';
+import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { archiveUnderWrongClocks, LATEST, Scenario, STORIES, YEAR_MS } from './scenarios.ts';
 
 describe('the archiver', () => {
   it.each(Object.entries(STORIES))('%s', (_, story) => story(new Scenario()));

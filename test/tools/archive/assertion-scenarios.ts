@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 
-import { assertRule } from '../../../src/core/base/assert.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.js';
-import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
-import { until } from '../../support/until.js';
-import { ArchivedWorld, restored } from './archived-world.js';
-import { Scenario } from './scenarios.js';
+import { assertRule } from '../../../src/core/base/assert.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.ts';
+import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.ts';
+import { until } from '../../support/until.ts';
+import { ArchivedWorld, restored } from './archived-world.ts';
+import { Scenario } from './scenarios.ts';
 
 const BUG = { rule: 'Y6', message: 'a bug (Y6)' };
 

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { lastTimeOf } from '../../../src/core/tools/archive/model/contents.js';
-import { parseObject, type SnapshotObject } from '../../../src/core/tools/archive/model/names.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
-import type { Scenario } from './scenarios.js';
+import { lastTimeOf } from '../../../src/core/tools/archive/model/contents.ts';
+import { parseObject, type SnapshotObject } from '../../../src/core/tools/archive/model/names.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
+import type { Scenario } from './scenarios.ts';
 
 /** The snapshots and log objects that were written before the time. */
 function olderThan(s: Scenario, timeMs: number): string[] {

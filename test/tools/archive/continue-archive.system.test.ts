@@ -3,14 +3,14 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { freePorts } from '../../../bench/ports.js';
-import { findCluster } from '../../../src/core/management/cluster/directory/find-cluster.js';
-import { checkBackup, continueArchive } from '../../../src/core/tools/archive/index.js';
-import { type ArchiveEvent, PACE } from '../../../src/core/tools/archive/write/context.js';
-import { MockBucket } from '../../support/mock-bucket.js';
-import { useS3Endpoint } from '../../support/s3-server.js';
-import { TempCluster } from '../../support/temp-cluster.js';
-import { until, wallClockMs } from '../../support/until.js';
+import { freePorts } from '../../../bench/ports.ts';
+import { findCluster } from '../../../src/core/management/cluster/directory/find-cluster.ts';
+import { checkBackup, continueArchive } from '../../../src/core/tools/archive/index.ts';
+import { type ArchiveEvent, PACE } from '../../../src/core/tools/archive/write/context.ts';
+import { MockBucket } from '../../support/mock-bucket.ts';
+import { useS3Endpoint } from '../../support/s3-server.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
+import { until, wallClockMs } from '../../support/until.ts';
 
 /** No other test uses this loopback address, so none can take the port during the restore. */
 const HOST = '127.0.0.137';

@@ -4,19 +4,19 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import type { Output } from '../../../src/cli/terminal/output.js';
-import { noteAgeing } from '../../../src/cli/views/render-ageing.js';
+import type { Output } from '../../../src/cli/terminal/output.ts';
+import { noteAgeing } from '../../../src/cli/views/render-ageing.ts';
 import {
   archiveSource,
   backupOf,
   openCatalog,
   searchArchive,
-} from '../../../src/core/tools/archive/index.js';
-import { restoreCluster } from '../../../src/core/tools/backup/index.js';
-import { RestoredState } from '../../../src/core/tools/backup/restored-state.js';
-import { sortRecords } from '../../../src/core/tools/backup/sort-records.js';
-import { StateKeys } from '../../../src/core/tools/import/state-keys.js';
-import { ArchivedWorld, restored, START_MS } from './archived-world.js';
+} from '../../../src/core/tools/archive/index.ts';
+import { restoreCluster } from '../../../src/core/tools/backup/index.ts';
+import { RestoredState } from '../../../src/core/tools/backup/restored-state.ts';
+import { sortRecords } from '../../../src/core/tools/backup/sort-records.ts';
+import { StateKeys } from '../../../src/core/tools/import/state-keys.ts';
+import { ArchivedWorld, restored, START_MS } from './archived-world.ts';
 
 let cluster: ArchivedWorld;
 const states: ArchivedWorld['state'][] = [];

@@ -8,12 +8,12 @@ import {
   checkArchive,
   openCatalog,
   type Moment,
-} from '../../../src/core/tools/archive/index.js';
-import type { OmnikvError } from '../../../src/core/base/errors.js';
-import { crc32 } from '../../../src/core/base/codec/checksum.js';
-import { readKeyFile } from '../../../src/core/tools/object-store/key-file.js';
-import { load } from '../backup/recorded-state.js';
-import { restored, START_MS } from './archived-world.js';
+} from '../../../src/core/tools/archive/index.ts';
+import type { OmnikvError } from '../../../src/core/base/errors.ts';
+import { crc32 } from '../../../src/core/base/codec/checksum.ts';
+import { readKeyFile } from '../../../src/core/tools/object-store/key-file.ts';
+import { load } from '../backup/recorded-state.ts';
+import { restored, START_MS } from './archived-world.ts';
 
 const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-1');
 const FORMAT_2 = join(import.meta.dirname, '../../fixtures/archive-2');

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
-import { indexAfterLastFlush } from '../../../src/core/tools/archive/recent-flushes.js';
-import { RedisWorld } from '../../runtime/replica/redis-world.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
+import { indexAfterLastFlush } from '../../../src/core/tools/archive/recent-flushes.ts';
+import { RedisWorld } from '../../runtime/replica/redis-world.ts';
 
 export async function waitsOnlyForFlushes(): Promise<void> {
   const world = new RedisWorld();

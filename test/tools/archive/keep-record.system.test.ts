@@ -4,11 +4,11 @@ import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { openCatalog } from '../../../src/core/tools/archive/index.js';
-import { keepOf } from '../../../src/core/tools/archive/keep-record.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
-import { until } from '../../support/until.js';
-import { ArchivedWorld } from './archived-world.js';
+import { openCatalog } from '../../../src/core/tools/archive/index.ts';
+import { keepOf } from '../../../src/core/tools/archive/keep-record.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
+import { until } from '../../support/until.ts';
+import { ArchivedWorld } from './archived-world.ts';
 
 const DAY_MS = 86_400_000;
 const FIXTURE = join(import.meta.dirname, '../../fixtures/archive-keep');

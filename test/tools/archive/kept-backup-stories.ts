@@ -5,16 +5,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { storeFlags } from '../../../src/core/management/cluster/archiver/archiver-supervisor.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { storeFlags } from '../../../src/core/management/cluster/archiver/archiver-supervisor.ts';
 import {
   findCluster,
   type Cluster,
-} from '../../../src/core/management/cluster/directory/find-cluster.js';
-import { initCluster } from '../../../src/core/management/cluster/init-cluster.js';
-import { ArchiveKeeper } from '../../../src/core/services/archiver/archive-keeper.js';
-import type { LogPage } from '../../../src/core/tools/archive/model/ports.js';
-import { ArchivedWorld, restored } from './archived-world.js';
+} from '../../../src/core/management/cluster/directory/find-cluster.ts';
+import { initCluster } from '../../../src/core/management/cluster/init-cluster.ts';
+import { ArchiveKeeper } from '../../../src/core/services/archiver/archive-keeper.ts';
+import type { LogPage } from '../../../src/core/tools/archive/model/ports.ts';
+import { ArchivedWorld, restored } from './archived-world.ts';
 
 const ignore = (): void => undefined;
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { archiveSource, openCatalog } from '../../../src/core/tools/archive/index.js';
-import type { ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
-import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/index.js';
-import { until } from '../../support/until.js';
-import { ArchivedWorld, START_MS } from './archived-world.js';
+import { archiveSource, openCatalog } from '../../../src/core/tools/archive/index.ts';
+import type { ArchiveEvent } from '../../../src/core/tools/archive/write/context.ts';
+import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/index.ts';
+import { until } from '../../support/until.ts';
+import { ArchivedWorld, START_MS } from './archived-world.ts';
 
 const KEEP_MS = 3_600_000;
 

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { keyOf } from '../../../src/cli/base/key-file-flag.js';
+import { keyOf } from '../../../src/cli/base/key-file-flag.ts';
 import {
   createKeyFile,
   openInput,
   writeFileAt,
-} from '../../../src/core/tools/object-store/index.js';
-import { chunksOf, readAll } from '../../../src/core/tools/object-store/store.js';
-import { KEY_STORIES } from './key-stories.js';
+} from '../../../src/core/tools/object-store/index.ts';
+import { chunksOf, readAll } from '../../../src/core/tools/object-store/store.ts';
+import { KEY_STORIES } from './key-stories.ts';
 
 it.each(Object.entries(KEY_STORIES))('%s', (_, story) => story());
 

@@ -2,25 +2,25 @@
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
-import { objectsOf } from '../../../src/core/tools/archive/model/contents.js';
-import { leaseName, nameOf } from '../../../src/core/tools/archive/model/names.js';
-import { planPrune } from '../../../src/core/tools/archive/model/plan-upkeep.js';
-import { pass, positionAt } from '../../../src/core/tools/archive/model/position.js';
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.ts';
+import { objectsOf } from '../../../src/core/tools/archive/model/contents.ts';
+import { leaseName, nameOf } from '../../../src/core/tools/archive/model/names.ts';
+import { planPrune } from '../../../src/core/tools/archive/model/plan-upkeep.ts';
+import { pass, positionAt } from '../../../src/core/tools/archive/model/position.ts';
 import {
   encodeBlock,
   encodeFirst,
   LOG_HEAD,
-} from '../../../src/core/tools/archive/model/records.js';
-import { countParts, partsOf } from '../../../src/core/tools/archive/model/runs.js';
-import { Catalog } from '../../../src/core/tools/archive/read/catalog.js';
-import { replayMoment } from '../../../src/core/tools/archive/read/replay.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
-import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
-import { StoreClient } from '../../../src/core/tools/simulator/archive/simulated-store.js';
-import { sweep } from '../../support/sweep.js';
-import { BUCKET_STORIES } from './bucket-stories.js';
-import { LATEST, Scenario } from './scenarios.js';
+} from '../../../src/core/tools/archive/model/records.ts';
+import { countParts, partsOf } from '../../../src/core/tools/archive/model/runs.ts';
+import { Catalog } from '../../../src/core/tools/archive/read/catalog.ts';
+import { replayMoment } from '../../../src/core/tools/archive/read/replay.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
+import { atOnce } from '../../../src/core/tools/simulator/archive/archive-world.ts';
+import { StoreClient } from '../../../src/core/tools/simulator/archive/simulated-store.ts';
+import { sweep } from '../../support/sweep.ts';
+import { BUCKET_STORIES } from './bucket-stories.ts';
+import { LATEST, Scenario } from './scenarios.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { openCatalog } from '../../../src/core/tools/archive/index.js';
+import { openCatalog } from '../../../src/core/tools/archive/index.ts';
 
 it('says that the directory of an archive does not exist, as on a disk that is not mounted', async () => {
   const path = join(import.meta.dirname, 'absent');

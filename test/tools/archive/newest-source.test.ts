@@ -4,20 +4,20 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { findNewestSource, openCatalog } from '../../../src/core/tools/archive/index.js';
-import { compareSurvivor } from '../../../src/core/tools/archive/model/compare-survivor.js';
-import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.js';
-import { awaited } from '../../../src/core/tools/archive/real-store.js';
-import { readNodes } from '../../../src/core/tools/backup/index.js';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { findNewestSource, openCatalog } from '../../../src/core/tools/archive/index.ts';
+import { compareSurvivor } from '../../../src/core/tools/archive/model/compare-survivor.ts';
+import type { ArchivedCluster } from '../../../src/core/tools/archive/model/ports.ts';
+import { awaited } from '../../../src/core/tools/archive/real-store.ts';
+import { readNodes } from '../../../src/core/tools/backup/index.ts';
 import {
   CLUSTER_ID,
   CONFIGURE,
   putEntry,
   stateChunks,
   writeNodeData,
-} from '../../support/state-files.js';
-import { ArchivedWorld, START_MS } from './archived-world.js';
+} from '../../support/state-files.ts';
+import { ArchivedWorld, START_MS } from './archived-world.ts';
 
 /** The decided log. Every second entry from index 2 on is a stamp. */
 const LOG = Array.from({ length: 40 }, (_, idx) => {

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 
-import { openCatalog } from '../../../src/core/tools/archive/open-archive.js';
-import { storePointer } from '../../../src/core/tools/archive/successor-places.js';
-import { openStore } from '../../../src/core/tools/object-store/index.js';
+import { openCatalog } from '../../../src/core/tools/archive/open-archive.ts';
+import { storePointer } from '../../../src/core/tools/archive/successor-places.ts';
+import { openStore } from '../../../src/core/tools/object-store/index.ts';
 
 export async function checkPointers(root: string): Promise<void> {
   const [second, third] = ['b'.repeat(32), 'c'.repeat(32)];

@@ -5,10 +5,10 @@ import {
   findFlushAt,
   findRecentFlushes,
   openCatalog,
-} from '../../../src/core/tools/archive/index.js';
-import { inDb } from '../../runtime/replica/cache-world.js';
-import { ArchivedWorld } from './archived-world.js';
-import { waitsOnlyForFlushes } from './flush-scenarios.js';
+} from '../../../src/core/tools/archive/index.ts';
+import { inDb } from '../../runtime/replica/cache-world.ts';
+import { ArchivedWorld } from './archived-world.ts';
+import { waitsOnlyForFlushes } from './flush-scenarios.ts';
 
 function newWorld(): ArchivedWorld {
   const world = new ArchivedWorld();

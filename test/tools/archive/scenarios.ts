@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.js';
-import type { LogPage } from '../../../src/core/tools/archive/model/ports.js';
-import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.js';
-import type { Divergence } from '../../../src/core/tools/archive/write/divergence.js';
-import { StoreError } from '../../../src/core/tools/object-store/store.js';
-import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.js';
+import type { ArchiveReport } from '../../../src/core/logic/wire/client-messages.ts';
+import type { LogPage } from '../../../src/core/tools/archive/model/ports.ts';
+import { PACE, type ArchiveEvent } from '../../../src/core/tools/archive/write/context.ts';
+import type { Divergence } from '../../../src/core/tools/archive/write/divergence.ts';
+import { StoreError } from '../../../src/core/tools/object-store/store.ts';
+import { ArchiveRun } from '../../../src/core/tools/simulator/archive/archive-run.ts';
 import {
   ArchiveWorld,
   type ArchiverPlan,
-} from '../../../src/core/tools/simulator/archive/archive-world.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+} from '../../../src/core/tools/simulator/archive/archive-world.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 
 export const LATEST = { kind: 'latest' } as const;
 export const YEAR_MS = 365 * 86_400_000;

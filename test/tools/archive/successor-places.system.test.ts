@@ -1,8 +1,8 @@
 import { afterEach, it, vi } from 'vitest';
 
-import { MockBucket } from '../../support/mock-bucket.js';
-import { useS3Endpoint } from '../../support/s3-server.js';
-import { checkPointers, checkPointersInDirectory } from './pointer-scenarios.js';
+import { MockBucket } from '../../support/mock-bucket.ts';
+import { useS3Endpoint } from '../../support/s3-server.ts';
+import { checkPointers, checkPointersInDirectory } from './pointer-scenarios.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 
-import { errorIdOf } from '../../../src/core/base/errors.js';
-import { AGREEMENT_MS } from '../../../src/core/tools/archive/model/clocks.js';
-import { placeTime } from '../../../src/core/tools/archive/read/place-time.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
-import { ArchiveWorld, atOnce } from '../../../src/core/tools/simulator/archive/archive-world.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
+import { errorIdOf } from '../../../src/core/base/errors.ts';
+import { AGREEMENT_MS } from '../../../src/core/tools/archive/model/clocks.ts';
+import { placeTime } from '../../../src/core/tools/archive/read/place-time.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
+import { ArchiveWorld, atOnce } from '../../../src/core/tools/simulator/archive/archive-world.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const TICK_MS = 250;
 /** The tolerance of the promise, and the travel time of a request. */

@@ -6,12 +6,12 @@ import {
   createAuthority,
   createNextAuthority,
   describeAuthority,
-} from '../../../src/core/io/certificates/index.js';
-import { NEVER_ROTATED, type AuthorityState } from '../../../src/core/logic/kv/model/authority.js';
+} from '../../../src/core/io/certificates/index.ts';
+import { NEVER_ROTATED, type AuthorityState } from '../../../src/core/logic/kv/model/authority.ts';
 import {
   checkKeptAuthority,
   type KeptAuthorityOptions,
-} from '../../../src/core/tools/backup/kept-authority.js';
+} from '../../../src/core/tools/backup/kept-authority.ts';
 
 export async function checkDroppedRotation(): Promise<void> {
   const clusterId = 'a'.repeat(32);

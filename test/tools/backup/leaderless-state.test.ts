@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import type { NodeStatus } from '../../../src/core/logic/wire/node-status.js';
-import { isElectionBlocked } from '../../../src/core/tools/backup/leaderless-state.js';
+import type { NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
+import { isElectionBlocked } from '../../../src/core/tools/backup/leaderless-state.ts';
 
 const intact = { conditions: [] } as unknown as NodeStatus;
 const damaged: NodeStatus = { ...intact, conditions: [{ kind: 'filesDamaged', files: [] }] };

@@ -4,8 +4,8 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { recordsOfLine } from '../../../src/cli/operations/import-lines.js';
-import { ageingOf } from '../../../src/core/tools/backup/ageing.js';
+import { recordsOfLine } from '../../../src/cli/operations/import-lines.ts';
+import { ageingOf } from '../../../src/core/tools/backup/ageing.ts';
 import {
   backupSource,
   nodeSource,
@@ -13,14 +13,14 @@ import {
   restoreCluster,
   sortRecords,
   verifyFiles,
-} from '../../../src/core/tools/backup/index.js';
-import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
-import { Input } from '../../../src/core/tools/files/index.js';
-import { stageImport, writeExport, type KeyRecord } from '../../../src/core/tools/formats/index.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { ROOT } from '../../style/sources.js';
+} from '../../../src/core/tools/backup/index.ts';
+import type { StateSource } from '../../../src/core/tools/backup/state-source.ts';
+import { Input } from '../../../src/core/tools/files/index.ts';
+import { stageImport, writeExport, type KeyRecord } from '../../../src/core/tools/formats/index.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { ROOT } from '../../style/sources.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-2');
 const BACKUP = join(FIXTURE, 'state.backup');

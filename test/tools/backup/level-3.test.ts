@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
-import { readAddressesFile } from '../../../src/core/io/config/addresses-file.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { ROOT } from '../../style/sources.js';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.ts';
+import { readAddressesFile } from '../../../src/core/io/config/addresses-file.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { ROOT } from '../../style/sources.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-3');
 const DIGEST = 'e12aa9490b37c6fc';

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { ROOT } from '../../style/sources.js';
-import { isCollection } from '../../../src/core/logic/kv/redis/model/values.js';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { ROOT } from '../../style/sources.ts';
+import { isCollection } from '../../../src/core/logic/kv/redis/model/values.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-4');
 const DIGEST = '4adeead52ddbd02c';

@@ -12,28 +12,28 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
-import { memorySource } from '../../../src/core/tools/backup/state-source.js';
-import { nextStepOf } from '../../../src/core/logic/redis-commands/batch/results.js';
-import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.ts';
+import { memorySource } from '../../../src/core/tools/backup/state-source.ts';
+import { nextStepOf } from '../../../src/core/logic/redis-commands/batch/results.ts';
+import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { evictedKeyCountOf, policiesOf } from '../../../src/core/logic/kv/redis/eviction.js';
-import { storedSetting } from '../../../src/core/logic/kv/redis/settings.js';
-import { itemsOfEntry } from '../../../src/core/logic/kv/redis/stream/entry.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { scrypt } from '../../../src/core/io/platform/node/scrypt.js';
-import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.js';
-import { encodeEffects } from '../../logic/kv/redis/redis-state.js';
-import { ROOT } from '../../style/sources.js';
-import { CLUSTER_ID } from '../../support/state-files.js';
-import { valueOf } from '../../logic/wire/frames.js';
-import { load, logEntries, snapshotOf } from './recorded-state.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { evictedKeyCountOf, policiesOf } from '../../../src/core/logic/kv/redis/eviction.ts';
+import { storedSetting } from '../../../src/core/logic/kv/redis/settings.ts';
+import { itemsOfEntry } from '../../../src/core/logic/kv/redis/stream/entry.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { scrypt } from '../../../src/core/io/platform/node/scrypt.ts';
+import { ClockFile } from '../../../src/core/io/storage/directory/clock-file.ts';
+import { encodeEffects } from '../../logic/kv/redis/redis-state.ts';
+import { ROOT } from '../../style/sources.ts';
+import { CLUSTER_ID } from '../../support/state-files.ts';
+import { valueOf } from '../../logic/wire/frames.ts';
+import { load, logEntries, snapshotOf } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-5');
 const SEGMENT = 'node1/log/0000000000000001-0000000000000000.seg';

@@ -13,24 +13,24 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { scrypt } from '../../../src/core/io/platform/node/scrypt.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+import { scrypt } from '../../../src/core/io/platform/node/scrypt.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { itemsOfEntry } from '../../../src/core/logic/kv/redis/stream/entry.js';
-import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
-import { Input } from '../../../src/core/tools/files/index.js';
-import { stageImport, writeExport } from '../../../src/core/tools/formats/index.js';
-import { countSavedKeys } from '../../../src/core/tools/import/replaced-file.js';
-import { parsePlan } from '../../../src/core/tools/import/replacement-client.js';
-import { encodeEffects } from '../../logic/kv/redis/redis-state.js';
-import { valueOf } from '../../logic/wire/frames.js';
-import { ROOT } from '../../style/sources.js';
-import { load, logEntries, snapshotOf } from './recorded-state.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Edit } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { itemsOfEntry } from '../../../src/core/logic/kv/redis/stream/entry.ts';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.ts';
+import { Input } from '../../../src/core/tools/files/index.ts';
+import { stageImport, writeExport } from '../../../src/core/tools/formats/index.ts';
+import { countSavedKeys } from '../../../src/core/tools/import/replaced-file.ts';
+import { parsePlan } from '../../../src/core/tools/import/replacement-client.ts';
+import { encodeEffects } from '../../logic/kv/redis/redis-state.ts';
+import { valueOf } from '../../logic/wire/frames.ts';
+import { ROOT } from '../../style/sources.ts';
+import { load, logEntries, snapshotOf } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-6');
 const SEGMENT = 'node1/log/0000000000000001-0000000000000000.seg';

@@ -20,35 +20,35 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { replicate } from '../../../src/core/index.js';
-import { AuthorityDirectory } from '../../../src/core/io/certificates/authority-directory.js';
-import { isOwnAuthority, keyIdOf } from '../../../src/core/io/certificates/authority-names.js';
-import { formatBackupsFile, readBackupsFile } from '../../../src/core/io/config/backups-file.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { readRedisConfig } from '../../../src/core/io/config/redis-config.js';
+import { replicate } from '../../../src/core/index.ts';
+import { AuthorityDirectory } from '../../../src/core/io/certificates/authority-directory.ts';
+import { isOwnAuthority, keyIdOf } from '../../../src/core/io/certificates/authority-names.ts';
+import { formatBackupsFile, readBackupsFile } from '../../../src/core/io/config/backups-file.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { readRedisConfig } from '../../../src/core/io/config/redis-config.ts';
 import {
   encodeSuccessorsFile,
   readSuccessorsFile,
-} from '../../../src/core/io/config/successors-file.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
+} from '../../../src/core/io/config/successors-file.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import type { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
 import {
   decodeCommand,
   encodeCommand,
-} from '../../../src/core/logic/kv/operations/command-codec.js';
-import { predecessorsOf } from '../../../src/core/logic/kv/predecessors.js';
-import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.js';
-import { flusherOf } from '../../../src/core/logic/kv/redis/flush-note.js';
-import { listDamagedCopies } from '../../../src/core/management/cluster/directory/damaged-copies.js';
+} from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { predecessorsOf } from '../../../src/core/logic/kv/predecessors.ts';
+import { readEffects } from '../../../src/core/logic/kv/redis/effect-codec.ts';
+import { flusherOf } from '../../../src/core/logic/kv/redis/flush-note.ts';
+import { listDamagedCopies } from '../../../src/core/management/cluster/directory/damaged-copies.ts';
 import {
   ZoneWatch,
   type ZoneWatchOptions,
-} from '../../../src/core/runtime/server/monitor/zone-watch.js';
-import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.js';
-import { notes } from '../../logic/machine/machines.js';
-import { valueOf } from '../../logic/wire/frames.js';
-import { ROOT } from '../../style/sources.js';
-import { load, logEntries, snapshotOf } from './recorded-state.js';
+} from '../../../src/core/runtime/server/monitor/zone-watch.ts';
+import { backupSource, nodeSource } from '../../../src/core/tools/backup/index.ts';
+import { notes } from '../../logic/machine/machines.ts';
+import { valueOf } from '../../logic/wire/frames.ts';
+import { ROOT } from '../../style/sources.ts';
+import { load, logEntries, snapshotOf } from './recorded-state.ts';
 
 const SEGMENT = 'log/0000000000000001-0000000000000000.seg';
 const DATA_DIRECTORIES = ['node1', 'machine/data'];

@@ -4,13 +4,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { nodeSource } from '../../../src/core/tools/backup/index.js';
-import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Command } from '../../../src/core/logic/kv/operations/command.js';
-import { encodeEffects, set } from '../../logic/kv/redis/redis-state.js';
-import { CONFIGURE, countingEntries, putEntry, writeNodeData } from '../../support/state-files.js';
+import { nodeSource } from '../../../src/core/tools/backup/index.ts';
+import type { StateSource } from '../../../src/core/tools/backup/state-source.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
+import { encodeEffects, set } from '../../logic/kv/redis/redis-state.ts';
+import { CONFIGURE, countingEntries, putEntry, writeNodeData } from '../../support/state-files.ts';
 
 let root: string;
 let path: string;

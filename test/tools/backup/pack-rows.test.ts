@@ -2,14 +2,14 @@
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { NO_EXPIRY } from '../../../src/core/logic/kv/model/expiry.js';
-import type { Value } from '../../../src/core/logic/kv/model/value.js';
-import { Store } from '../../../src/core/logic/kv/store.js';
-import { KeyTable } from '../../../src/core/logic/kv/table/key-table.js';
-import { decodeChunk, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
-import { packedParts } from '../../../src/core/tools/backup/pack-rows.js';
-import type { StatePart } from '../../../src/core/tools/backup/state-source.js';
-import { CLUSTER_ID } from '../../support/state-files.js';
+import { NO_EXPIRY } from '../../../src/core/logic/kv/model/expiry.ts';
+import type { Value } from '../../../src/core/logic/kv/model/value.ts';
+import { Store } from '../../../src/core/logic/kv/store.ts';
+import { KeyTable } from '../../../src/core/logic/kv/table/key-table.ts';
+import { decodeChunk, SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
+import { packedParts } from '../../../src/core/tools/backup/pack-rows.ts';
+import type { StatePart } from '../../../src/core/tools/backup/state-source.ts';
+import { CLUSTER_ID } from '../../support/state-files.ts';
 
 /** More rows than one page of the store holds. */
 const PEAK = 150_000;

@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { readSnapshot, sortRecords } from '../../../src/core/tools/backup/index.js';
-import type { OmnikvError } from '../../../src/core/base/errors.js';
-import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { countingEntries, writeBackup } from '../../support/state-files.js';
+import { readSnapshot, sortRecords } from '../../../src/core/tools/backup/index.ts';
+import type { OmnikvError } from '../../../src/core/base/errors.ts';
+import { MAX_SCAN_LIMIT } from '../../../src/core/base/limits.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { countingEntries, writeBackup } from '../../support/state-files.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-backup-'));
 const file = join(root, 'backup');

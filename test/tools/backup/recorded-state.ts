@@ -1,10 +1,10 @@
 /** Reads the recorded files of a node, and writes their state again. */
 
-import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { inspectLog } from '../../../src/core/io/storage/inspection.js';
-import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
+import type { StateSource } from '../../../src/core/tools/backup/state-source.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { inspectLog } from '../../../src/core/io/storage/inspection.ts';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
 
 export function load(source: StateSource): KvStateMachine {
   const state = new KvStateMachine();

@@ -5,15 +5,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { readBackupsFile } from '../../../src/core/io/config/backups-file.js';
-import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { readRescuerFile } from '../../../src/core/io/config/rescuer-file.js';
-import { readSuccessorsFile } from '../../../src/core/io/config/successors-file.js';
-import { silentLogger } from '../../../src/core/io/platform/node/file-logger.js';
-import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
-import { completeSwap } from '../../../src/core/management/cluster/directory/rescue-swap.js';
-import { FormerCertificates } from '../../../src/core/runtime/server/succession/former-certificates.js';
-import { ROOT } from '../../style/sources.js';
+import { readBackupsFile } from '../../../src/core/io/config/backups-file.ts';
+import { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { readRescuerFile } from '../../../src/core/io/config/rescuer-file.ts';
+import { readSuccessorsFile } from '../../../src/core/io/config/successors-file.ts';
+import { silentLogger } from '../../../src/core/io/platform/node/file-logger.ts';
+import { nodeFileSystem as fileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
+import { completeSwap } from '../../../src/core/management/cluster/directory/rescue-swap.ts';
+import { FormerCertificates } from '../../../src/core/runtime/server/succession/former-certificates.ts';
+import { ROOT } from '../../style/sources.ts';
 
 const CLUSTER_ID = 'a'.repeat(32);
 const WALL_MS = 1_798_675_200_000;

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { createAuthority, type Authority } from '../../../src/core/io/certificates/index.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import { OPERATOR_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import { predecessorsOf } from '../../../src/core/logic/kv/predecessors.js';
-import { backupSource, nodeSource, restoreCluster } from '../../../src/core/tools/backup/index.js';
-import type { RestoreOptions } from '../../../src/core/tools/backup/restore-cluster.js';
-import { checkDroppedRotation } from './kept-clients.js';
-import { CLUSTER_ID, countingEntries, writeBackup } from '../../support/state-files.js';
+import { createAuthority, type Authority } from '../../../src/core/io/certificates/index.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import { OPERATOR_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import { predecessorsOf } from '../../../src/core/logic/kv/predecessors.ts';
+import { backupSource, nodeSource, restoreCluster } from '../../../src/core/tools/backup/index.ts';
+import type { RestoreOptions } from '../../../src/core/tools/backup/restore-cluster.ts';
+import { checkDroppedRotation } from './kept-clients.ts';
+import { CLUSTER_ID, countingEntries, writeBackup } from '../../support/state-files.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-replaced-'));
 const NOW_MS = Date.UTC(2030, 0, 1);

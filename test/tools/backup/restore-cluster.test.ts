@@ -18,11 +18,11 @@ import {
   nodeSource,
   readSavedAuthority,
   restoreCluster,
-} from '../../../src/core/tools/backup/index.js';
-import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
-import { initCluster } from '../../../src/core/management/cluster/index.js';
-import { ROOT } from '../../style/sources.js';
-import { countingEntries, writeBackup } from '../../support/state-files.js';
+} from '../../../src/core/tools/backup/index.ts';
+import type { StateSource } from '../../../src/core/tools/backup/state-source.ts';
+import { initCluster } from '../../../src/core/management/cluster/index.ts';
+import { ROOT } from '../../style/sources.ts';
+import { countingEntries, writeBackup } from '../../support/state-files.ts';
 
 let root: string;
 let directory: string;

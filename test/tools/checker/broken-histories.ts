@@ -5,10 +5,10 @@
  * undefined if the history has no suitable place.
  */
 
-import type { BasicEntry } from '../../../src/core/tools/checker/index.js';
-import type { Value } from '../../../src/core/logic/kv/index.js';
-import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { COUNTER, text, u64, type GoodEntry } from './histories.js';
+import type { BasicEntry } from '../../../src/core/tools/checker/index.ts';
+import type { Value } from '../../../src/core/logic/kv/index.ts';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { COUNTER, text, u64, type GoodEntry } from './histories.ts';
 
 export type Breakage = (
   entries: readonly GoodEntry[],

@@ -6,12 +6,12 @@ import {
   type BasicEntry,
   type BasicOperation,
   type BasicResult,
-} from '../../../src/core/tools/checker/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../support/sweep.js';
-import { BREAKAGES } from './broken-histories.js';
-import { anySmallHistory, barrierHistory, COUNTER, goodHistory, text, u64 } from './histories.js';
-import { isOrderable } from './reference.js';
+} from '../../../src/core/tools/checker/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../support/sweep.ts';
+import { BREAKAGES } from './broken-histories.ts';
+import { anySmallHistory, barrierHistory, COUNTER, goodHistory, text, u64 } from './histories.ts';
+import { isOrderable } from './reference.ts';
 
 const KEYS = ['a', 'b', COUNTER];
 const SMALL_HISTORIES = sweep({ part: 1_000, whole: 10_000 });

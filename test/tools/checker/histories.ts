@@ -6,10 +6,10 @@ import type {
   BasicEntry,
   BasicOperation,
   BasicResult,
-} from '../../../src/core/tools/checker/index.js';
-import type { Value } from '../../../src/core/logic/kv/index.js';
-import { type Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { stepWithStore } from './reference.js';
+} from '../../../src/core/tools/checker/index.ts';
+import type { Value } from '../../../src/core/logic/kv/index.ts';
+import { type Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { stepWithStore } from './reference.ts';
 
 export const u64 = (value: number | bigint): Value => ({ kind: 'u64', value: BigInt(value) });
 export const text = (value: string): Value => ({ kind: 'text', value });

@@ -12,10 +12,10 @@ import {
   type HistoryEntry,
   type HistoryOperation,
   type HistoryResult,
-} from '../../../src/core/tools/checker/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { readRoot } from '../../style/sources.js';
-import { anySmallHistory, text, u64 } from './histories.js';
+} from '../../../src/core/tools/checker/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { readRoot } from '../../style/sources.ts';
+import { anySmallHistory, text, u64 } from './histories.ts';
 
 const BYTES = { kind: 'bytes', value: Uint8Array.of(0, 15, 255) } as const;
 

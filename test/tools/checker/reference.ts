@@ -3,12 +3,12 @@
  * model.
  */
 
-import type { BasicEntry, BasicResult } from '../../../src/core/tools/checker/index.js';
-import type { OperationReply, Value } from '../../../src/core/logic/kv/index.js';
-import type { KeyOperation as Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { Store } from '../../../src/core/logic/kv/store.js';
-import { isEqualValue } from '../../../src/core/logic/kv/model/value.js';
-import { executeStatement } from '../../../src/core/logic/kv/execute/execute-statement.js';
+import type { BasicEntry, BasicResult } from '../../../src/core/tools/checker/index.ts';
+import type { OperationReply, Value } from '../../../src/core/logic/kv/index.ts';
+import type { KeyOperation as Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { Store } from '../../../src/core/logic/kv/store.ts';
+import { isEqualValue } from '../../../src/core/logic/kv/model/value.ts';
+import { executeStatement } from '../../../src/core/logic/kv/execute/execute-statement.ts';
 
 /**
  * Checks one key by trying every order that the times allow, with and without each unknown

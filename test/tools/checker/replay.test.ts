@@ -14,22 +14,22 @@ import {
   type HistoryOperation,
   type HistoryResult,
   type HistoryStatement,
-} from '../../../src/core/tools/checker/index.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/index.js';
-import type { GuardTest } from '../../../src/core/logic/kv/old-logs/guard.js';
+} from '../../../src/core/tools/checker/index.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/index.ts';
+import type { GuardTest } from '../../../src/core/logic/kv/old-logs/guard.ts';
 import type {
   Condition,
   KeyOperation,
   Statement,
-} from '../../../src/core/logic/kv/operations/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+} from '../../../src/core/logic/kv/operations/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 import type {
   ClientOperation,
   ClientResponse,
-} from '../../../src/core/tools/simulator/clients/operation-mix.js';
-import { readRoot } from '../../style/sources.js';
-import { sweep } from '../../support/sweep.js';
-import { text, u64 } from './histories.js';
+} from '../../../src/core/tools/simulator/clients/operation-mix.ts';
+import { readRoot } from '../../style/sources.ts';
+import { sweep } from '../../support/sweep.ts';
+import { text, u64 } from './histories.ts';
 
 function parsed(lines: string): readonly HistoryEntry[] {
   const history = parseHistory(lines);

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { MAX_UNSYNCED_BYTES } from '../../../src/core/tools/files/synced-file.js';
-import { writeOutput } from '../../../src/core/tools/files/output.js';
+import { MAX_UNSYNCED_BYTES } from '../../../src/core/tools/files/synced-file.ts';
+import { writeOutput } from '../../../src/core/tools/files/output.ts';
 
 let root: string;
 

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { recordsOfLine } from '../../../src/cli/operations/import-lines.js';
-import { Input } from '../../../src/core/tools/files/index.js';
-import { stageImport, writeExport } from '../../../src/core/tools/formats/index.js';
-import type { StageOptions } from '../../../src/core/tools/formats/stage-import.js';
-import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
+import { recordsOfLine } from '../../../src/cli/operations/import-lines.ts';
+import { Input } from '../../../src/core/tools/files/index.ts';
+import { stageImport, writeExport } from '../../../src/core/tools/formats/index.ts';
+import type { StageOptions } from '../../../src/core/tools/formats/stage-import.ts';
+import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-exports-'));

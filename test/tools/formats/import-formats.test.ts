@@ -6,17 +6,17 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { isOperation, recordsOfLine } from '../../../src/cli/operations/import-lines.js';
-import { Input } from '../../../src/core/tools/files/index.js';
+import { isOperation, recordsOfLine } from '../../../src/cli/operations/import-lines.ts';
+import { Input } from '../../../src/core/tools/files/index.ts';
 import {
   detectFormat,
   RecordSorter,
   stageImport,
   writeExport,
   type KeyRecord,
-} from '../../../src/core/tools/formats/index.js';
-import type { StageOptions } from '../../../src/core/tools/formats/stage-import.js';
-import { sweep } from '../../support/sweep.js';
+} from '../../../src/core/tools/formats/index.ts';
+import type { StageOptions } from '../../../src/core/tools/formats/stage-import.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-formats-'));
 afterAll(() => rmSync(root, { recursive: true }));

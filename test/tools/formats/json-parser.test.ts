@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { JsonParser } from '../../../src/core/tools/formats/json-parser.js';
+import { JsonParser } from '../../../src/core/tools/formats/json-parser.ts';
 
 function parse(chunks: readonly string[], maxLength = 0): string[] {
   const texts: string[] = [];

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import { Input } from '../../../src/core/tools/files/index.js';
-import { stageImport, writeExport } from '../../../src/core/tools/formats/index.js';
+import { Input } from '../../../src/core/tools/files/index.ts';
+import { stageImport, writeExport } from '../../../src/core/tools/formats/index.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-records-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { AssertionCounter } from '../../../src/core/base/assert.js';
-import type { ImportData } from '../../../src/core/tools/import/import-data.js';
-import { KeyDraft } from '../../../src/core/tools/import/key-draft.js';
-import { ReplacementClient } from '../../../src/core/tools/import/replacement-client.js';
-import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
-import { localClient } from '../redis-transfer/local-client.js';
-import { largeList, LocalImport } from './local-import.js';
+import { AssertionCounter } from '../../../src/core/base/assert.ts';
+import type { ImportData } from '../../../src/core/tools/import/import-data.ts';
+import { KeyDraft } from '../../../src/core/tools/import/key-draft.ts';
+import { ReplacementClient } from '../../../src/core/tools/import/replacement-client.ts';
+import type { KeyPiece } from '../../../src/core/tools/redis-transfer/index.ts';
+import { localClient } from '../redis-transfer/local-client.ts';
+import { largeList, LocalImport } from './local-import.ts';
 
 function small(key: string): KeyPiece {
   const content = { type: 'string', value: 'new' } as const;

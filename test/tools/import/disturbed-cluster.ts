@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../../src/core/base/limits.js';
-import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.js';
-import { CallbackClient } from '../../../src/core/runtime/client/callback-client.js';
-import { Client, type Sender } from '../../../src/core/runtime/client/client.js';
-import { EventLoop } from '../../../src/core/services/gateway-simulator/process/event-loop.js';
-import { readyLeaderOf } from '../../../src/core/services/gateway-simulator/process/gateway-process.js';
-import { runWrites, unitOf } from '../../../src/core/tools/redis-transfer/index.js';
-import type { Life } from '../../../src/core/tools/simulator/base/life.js';
-import { Prng, seededRandom } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan } from '../simulator/calm-cluster.js';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../../src/core/base/limits.ts';
+import { replacementStatusOf } from '../../../src/core/logic/kv/redis/replacement.ts';
+import { CallbackClient } from '../../../src/core/runtime/client/callback-client.ts';
+import { Client, type Sender } from '../../../src/core/runtime/client/client.ts';
+import { EventLoop } from '../../../src/core/services/gateway-simulator/process/event-loop.ts';
+import { readyLeaderOf } from '../../../src/core/services/gateway-simulator/process/gateway-process.ts';
+import { runWrites, unitOf } from '../../../src/core/tools/redis-transfer/index.ts';
+import type { Life } from '../../../src/core/tools/simulator/base/life.ts';
+import { Prng, seededRandom } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan } from '../simulator/calm-cluster.ts';
 
 export const FAULTS = ['none', 'leaderCrash', 'newMember', 'snapshot', 'stall', 'outage'] as const;
 export type Fault = (typeof FAULTS)[number];

@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 
-import type { Client } from '../../../src/core/runtime/client/index.js';
-import { KeyTally } from '../../../src/core/tools/import/compare.js';
-import { predictPause } from '../../../src/core/tools/import/exchange-pause.js';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
+import { KeyTally } from '../../../src/core/tools/import/compare.ts';
+import { predictPause } from '../../../src/core/tools/import/exchange-pause.ts';
 
 it.each([
   { level: 8 },

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
 
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { redisParts } from '../../../src/core/logic/kv/redis/snapshot-parts.js';
-import { SnapshotPieces, type SnapshotPiece } from '../../../src/core/tools/backup/redis-pieces.js';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { redisParts } from '../../../src/core/logic/kv/redis/snapshot-parts.ts';
+import { SnapshotPieces, type SnapshotPiece } from '../../../src/core/tools/backup/redis-pieces.ts';
 import {
   RedisSource,
   type Exchange,
   type KeyPiece,
-} from '../../../src/core/tools/redis-transfer/index.js';
-import { RedisState } from '../../logic/kv/redis/redis-state.js';
-import { exchangeOf } from '../../logic/rdb/local-files.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { LocalImport } from './local-import.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
+import { RedisState } from '../../logic/kv/redis/redis-state.ts';
+import { exchangeOf } from '../../logic/rdb/local-files.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { LocalImport } from './local-import.ts';
 
 it.each([
   'db0:keys=1,subexpiry=1',

@@ -5,12 +5,12 @@
 
 import assert from 'node:assert/strict';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { stagingOf } from '../../../src/core/logic/kv/redis/replacement.js';
-import type { ImportData } from '../../../src/core/tools/import/import-data.js';
-import { replaceKeys, type ReplaceStep } from '../../../src/core/tools/import/replace-keys.js';
-import { readAppliedIdx, type KeyPiece } from '../../../src/core/tools/redis-transfer/index.js';
-import { Cluster, DEADLINE_MS, HeldProcess, type Fault } from './disturbed-cluster.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { stagingOf } from '../../../src/core/logic/kv/redis/replacement.ts';
+import type { ImportData } from '../../../src/core/tools/import/import-data.ts';
+import { replaceKeys, type ReplaceStep } from '../../../src/core/tools/import/replace-keys.ts';
+import { readAppliedIdx, type KeyPiece } from '../../../src/core/tools/redis-transfer/index.ts';
+import { Cluster, DEADLINE_MS, HeldProcess, type Fault } from './disturbed-cluster.ts';
 
 export const ENDINGS = ['killed', 'interrupted', 'survives'] as const;
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { pack, unpack } from '../../../src/core/tools/import/packed-key.js';
-import type { Content } from '../../../src/core/tools/redis-transfer/key-piece.js';
-import { LARGE_LENGTH, largeList, LocalImport } from './local-import.js';
+import { pack, unpack } from '../../../src/core/tools/import/packed-key.ts';
+import type { Content } from '../../../src/core/tools/redis-transfer/key-piece.ts';
+import { LARGE_LENGTH, largeList, LocalImport } from './local-import.ts';
 
 const whole = (key: string, content: Content) => ({
   db: 0,

@@ -1,9 +1,9 @@
 /** Imports keys into a `LocalRedis`, and lets a test act between the requests. */
 
-import { KeyWriter, type WriterOptions } from '../../../src/core/tools/import/key-writer.js';
-import type { KeyPiece, PackedKey } from '../../../src/core/tools/redis-transfer/index.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { localClient } from '../redis-transfer/local-client.js';
+import { KeyWriter, type WriterOptions } from '../../../src/core/tools/import/key-writer.ts';
+import type { KeyPiece, PackedKey } from '../../../src/core/tools/redis-transfer/index.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { localClient } from '../redis-transfer/local-client.ts';
 
 export const LARGE_LENGTH = 12;
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { FAULTS } from './disturbed-cluster.js';
-import { ENDINGS, runAtEachStep } from './interrupted-replacement.js';
+import { sweep } from '../../support/sweep.ts';
+import { FAULTS } from './disturbed-cluster.ts';
+import { ENDINGS, runAtEachStep } from './interrupted-replacement.ts';
 
 const MIN_STEP_COUNT = 24;
 

@@ -2,7 +2,7 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
 import {
   checkStore,
   compareCopy,
@@ -11,15 +11,15 @@ import {
   type ImportData,
   type ImportMode,
   type ImportOptions,
-} from '../../../src/core/tools/import/index.js';
+} from '../../../src/core/tools/import/index.ts';
 import {
   RedisSource,
   type Exchange,
   type Writes,
-} from '../../../src/core/tools/redis-transfer/index.js';
-import { exchangeOf } from '../../logic/rdb/local-files.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { localClient } from '../redis-transfer/local-client.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
+import { exchangeOf } from '../../logic/rdb/local-files.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { localClient } from '../redis-transfer/local-client.ts';
 
 const DATABASES = [0, 1, 2];
 const FILL = `

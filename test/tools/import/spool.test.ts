@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { Spool } from '../../../src/core/tools/import/spool.js';
+import { Spool } from '../../../src/core/tools/import/spool.ts';
 
 it('returns its items in order from memory and from its file, as often as it is asked', () => {
   const spool = new Spool<string>(60);

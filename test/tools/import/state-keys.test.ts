@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { memorySource } from '../../../src/core/tools/backup/state-source.js';
-import { StateKeys } from '../../../src/core/tools/import/state-keys.js';
-import { RedisWorld } from '../../runtime/replica/redis-world.js';
+import { memorySource } from '../../../src/core/tools/backup/state-source.ts';
+import { StateKeys } from '../../../src/core/tools/import/state-keys.ts';
+import { RedisWorld } from '../../runtime/replica/redis-world.ts';
 
 it('a host whose clock is behind the backup imports a TTL, and no early deadline', async () => {
   const world = new RedisWorld({ wallMs: () => 1_800_000_000_000 });

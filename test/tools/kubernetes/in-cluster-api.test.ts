@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { inClusterApi } from '../../../src/core/tools/kubernetes/in-cluster-api.js';
+import { inClusterApi } from '../../../src/core/tools/kubernetes/in-cluster-api.ts';
 
 const evict = (status: number, content: string) =>
   inClusterApi('shop', async () => ({ status, content })).evict('kv-0', 'uid');

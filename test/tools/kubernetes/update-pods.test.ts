@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import {
   findOutdated,
   type KubernetesApi,
-} from '../../../src/core/tools/kubernetes/update-pods.js';
-import { FakeKubernetes, TIMEOUT_MS } from '../../support/fake-kubernetes.js';
+} from '../../../src/core/tools/kubernetes/update-pods.ts';
+import { FakeKubernetes, TIMEOUT_MS } from '../../support/fake-kubernetes.ts';
 
 /** The update must be safe by itself, so the budget does not protect the pods here. */
 function unprotected(options?: ConstructorParameters<typeof FakeKubernetes>[0]): FakeKubernetes {

@@ -1,13 +1,13 @@
 /** The closed loop against a fake client with a virtual clock, so that no test waits. */
 
 import { describe, expect, it } from 'vitest';
-import type { ClientPorts, Request } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
+import type { ClientPorts, Request } from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
 import {
   runClosedLoop,
   type ClosedLoopOptions,
   type LoadClient,
-} from '../../../src/core/tools/load/index.js';
+} from '../../../src/core/tools/load/index.ts';
 
 /** Time passes only when a timer fires; the earliest goes first. */
 class VirtualTime {

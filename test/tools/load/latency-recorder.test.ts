@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LatencyRecorder } from '../../../src/core/tools/load/latency-recorder.js';
+import { LatencyRecorder } from '../../../src/core/tools/load/latency-recorder.ts';
 
 describe('LatencyRecorder', () => {
   it('returns 0 if nothing was recorded', () => {

@@ -1,13 +1,13 @@
 /** The workload of a recording produces a history that can be checked and is not trivial. */
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { checkHistory, parseHistory } from '../../../src/core/tools/checker/index.js';
-import { startRecording } from '../../../src/core/tools/checker/recording.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { RecordedWorkload } from '../../../src/core/tools/load/recorded-workload.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { DrivenTime } from '../../runtime/client/driven-time.js';
-import { FakeCluster } from '../../runtime/client/fake-cluster.js';
+import { checkHistory, parseHistory } from '../../../src/core/tools/checker/index.ts';
+import { startRecording } from '../../../src/core/tools/checker/recording.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { RecordedWorkload } from '../../../src/core/tools/load/recorded-workload.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { DrivenTime } from '../../runtime/client/driven-time.ts';
+import { FakeCluster } from '../../runtime/client/fake-cluster.ts';
 
 const driven = new DrivenTime();
 afterEach(() => driven.stop());

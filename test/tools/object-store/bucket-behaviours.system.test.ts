@@ -4,22 +4,22 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { applyBucketFlags } from '../../../src/cli/base/bucket-flags.js';
-import type { FollowOptions } from '../../../src/core/tools/archive/follow-cluster.js';
-import { archiveSource, checkArchive, openCatalog } from '../../../src/core/tools/archive/index.js';
-import { PACE } from '../../../src/core/tools/archive/write/context.js';
+import { applyBucketFlags } from '../../../src/cli/base/bucket-flags.ts';
+import type { FollowOptions } from '../../../src/core/tools/archive/follow-cluster.ts';
+import { archiveSource, checkArchive, openCatalog } from '../../../src/core/tools/archive/index.ts';
+import { PACE } from '../../../src/core/tools/archive/write/context.ts';
 import {
   checkNewFile,
   checkOverwrite,
   openStore,
   writeFileAt,
-} from '../../../src/core/tools/object-store/index.js';
-import { chunksOf, readAll, type StoreError } from '../../../src/core/tools/object-store/store.js';
-import { MockBucket, type Behaviour } from '../../support/mock-bucket.js';
-import { useS3Endpoint } from '../../support/s3-server.js';
-import { until } from '../../support/until.js';
-import { ArchivedWorld, restored } from '../archive/archived-world.js';
-import { noise } from './contract.js';
+} from '../../../src/core/tools/object-store/index.ts';
+import { chunksOf, readAll, type StoreError } from '../../../src/core/tools/object-store/store.ts';
+import { MockBucket, type Behaviour } from '../../support/mock-bucket.ts';
+import { useS3Endpoint } from '../../support/s3-server.ts';
+import { until } from '../../support/until.ts';
+import { ArchivedWorld, restored } from '../archive/archived-world.ts';
+import { noise } from './contract.ts';
 
 const ARCHIVE = 's3://acme/shop';
 const LARGE = noise(8 * 2 ** 20 + 1);

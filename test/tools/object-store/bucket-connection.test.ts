@@ -3,8 +3,8 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, expect, it, vi } from 'vitest';
 
-import { Connection } from '../../../src/core/tools/object-store/bucket-connection.js';
-import { useS3Endpoint } from '../../support/s3-server.js';
+import { Connection } from '../../../src/core/tools/object-store/bucket-connection.ts';
+import { useS3Endpoint } from '../../support/s3-server.ts';
 
 const LARGE_BYTES = 16 * 2 ** 20;
 

@@ -14,11 +14,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { credentialsProvider } from '../../../src/core/tools/object-store/bucket-credentials.js';
-import { networkOptions } from '../../../src/core/tools/object-store/bucket-network.js';
-import { openStore } from '../../../src/core/tools/object-store/index.js';
-import { listen, MockBucket } from '../../support/mock-bucket.js';
-import { useS3Endpoint } from '../../support/s3-server.js';
+import { credentialsProvider } from '../../../src/core/tools/object-store/bucket-credentials.ts';
+import { networkOptions } from '../../../src/core/tools/object-store/bucket-network.ts';
+import { openStore } from '../../../src/core/tools/object-store/index.ts';
+import { listen, MockBucket } from '../../support/mock-bucket.ts';
+import { useS3Endpoint } from '../../support/s3-server.ts';
 
 const EXPIRATION = '2999-01-01T00:00:00Z';
 

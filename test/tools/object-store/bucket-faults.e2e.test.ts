@@ -11,12 +11,12 @@ import {
   isArchiveLocation,
   openStore,
   writeFileAt,
-} from '../../../src/core/tools/object-store/index.js';
-import { chunksOf, readAll, type ObjectStore } from '../../../src/core/tools/object-store/store.js';
-import { runCli } from '../../support/cli.js';
-import { S3_KEYS, useS3Endpoint } from '../../support/s3-server.js';
-import { TempCluster } from '../../support/temp-cluster.js';
-import { noise } from './contract.js';
+} from '../../../src/core/tools/object-store/index.ts';
+import { chunksOf, readAll, type ObjectStore } from '../../../src/core/tools/object-store/store.ts';
+import { runCli } from '../../support/cli.ts';
+import { S3_KEYS, useS3Endpoint } from '../../support/s3-server.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
+import { noise } from './contract.ts';
 
 type Answer = (response: ServerResponse) => unknown;
 

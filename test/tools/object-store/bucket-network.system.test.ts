@@ -9,12 +9,12 @@ import debug from 'debug';
 import { execaSync } from 'execa';
 import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 
-import { openStore } from '../../../src/core/tools/object-store/index.js';
-import { proxyFor } from '../../../src/core/tools/object-store/proxy-choice.js';
-import { readAll } from '../../../src/core/tools/object-store/store.js';
-import { listen, MockBucket } from '../../support/mock-bucket.js';
-import { useS3Endpoint } from '../../support/s3-server.js';
-import { noise } from './contract.js';
+import { openStore } from '../../../src/core/tools/object-store/index.ts';
+import { proxyFor } from '../../../src/core/tools/object-store/proxy-choice.ts';
+import { readAll } from '../../../src/core/tools/object-store/store.ts';
+import { listen, MockBucket } from '../../support/mock-bucket.ts';
+import { useS3Endpoint } from '../../support/s3-server.ts';
+import { noise } from './contract.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-proxy-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 
-import { readAll, type ObjectStore } from '../../../src/core/tools/object-store/store.js';
+import { readAll, type ObjectStore } from '../../../src/core/tools/object-store/store.ts';
 
 /** Incompressible bytes that are the same in every run. */
 export function noise(sizeBytes: number): Buffer {

@@ -11,9 +11,9 @@ import {
   checkNewFile,
   openStore,
   writeFileAt,
-} from '../../../src/core/tools/object-store/index.js';
-import { chunksOf } from '../../../src/core/tools/object-store/store.js';
-import { noise, testContract } from './contract.js';
+} from '../../../src/core/tools/object-store/index.ts';
+import { chunksOf } from '../../../src/core/tools/object-store/store.ts';
+import { noise, testContract } from './contract.ts';
 
 let root: string;
 

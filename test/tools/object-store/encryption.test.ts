@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import { backupSource } from '../../../src/core/tools/backup/index.js';
-import { saveBackup } from '../../../src/core/tools/backup/save-backup.js';
-import { decrypted, encrypted, withKey } from '../../../src/core/tools/object-store/encryption.js';
+import { backupSource } from '../../../src/core/tools/backup/index.ts';
+import { saveBackup } from '../../../src/core/tools/backup/save-backup.ts';
+import { decrypted, encrypted, withKey } from '../../../src/core/tools/object-store/encryption.ts';
 import {
   createKeyFile,
   openStore,
   readKeyFile,
-} from '../../../src/core/tools/object-store/index.js';
-import { chunksOf, readAll, StoreError } from '../../../src/core/tools/object-store/store.js';
-import { countingEntries, writeBackup } from '../../support/state-files.js';
-import { noise } from './contract.js';
+} from '../../../src/core/tools/object-store/index.ts';
+import { chunksOf, readAll, StoreError } from '../../../src/core/tools/object-store/store.ts';
+import { countingEntries, writeBackup } from '../../support/state-files.ts';
+import { noise } from './contract.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-encryption-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -2,14 +2,14 @@
 
 import { expect, test } from 'vitest';
 
-import type { Client, SendOptions } from '../../../src/core/runtime/client/index.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
+import type { Client, SendOptions } from '../../../src/core/runtime/client/index.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
 import {
   beginResults,
   endResults,
   writeResult,
-} from '../../../src/core/logic/redis-commands/batch/results.js';
-import { clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
+} from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { clusterExchange } from '../../../src/core/tools/redis-transfer/index.ts';
 
 function resultsOf(reply: string): Uint8Array {
   const writer = new ByteWriter(new Uint8Array(64));

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.ts';
 import {
   parseRedisUrl,
   RedisClusterSource,
@@ -11,7 +11,7 @@ import {
   type Answer,
   type Exchange,
   type Finding,
-} from '../../../src/core/tools/redis-transfer/index.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
 
 /** A primary with one key, which has the node's name. */
 class Node {

@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { openServerSource } from '../../../src/cli/operations/redis-server-source.js';
+import { openServerSource } from '../../../src/cli/operations/redis-server-source.ts';
 
 it("an empty CA file is rejected instead of falling back to the system's authorities", async () => {
   const server = createServer((socket) => socket.destroy());

@@ -1,13 +1,13 @@
-import { Client } from '../../../src/core/runtime/client/client.js';
-import type { Request } from '../../../src/core/runtime/client/index.js';
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { BatchReader, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { Client } from '../../../src/core/runtime/client/client.ts';
+import type { Request } from '../../../src/core/runtime/client/index.ts';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { BatchReader, type Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
 import {
   beginResults,
   endResults,
   writeResult,
-} from '../../../src/core/logic/redis-commands/batch/results.js';
-import type { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+} from '../../../src/core/logic/redis-commands/batch/results.ts';
+import type { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
 
 /** Answers a `redis` or `redisRead` request from a `LocalRedis`. Like a busy leader, it runs few units. */
 export function answerBatch(redis: LocalRedis, request: Request): object {

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { firstDifference, type DumpedKey } from './sample-data.js';
+import { firstDifference, type DumpedKey } from './sample-data.ts';
 
 const HOUR_MS = 3_600_000;
 const TTL_MS = 24 * HOUR_MS;

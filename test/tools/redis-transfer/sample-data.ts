@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto';
 
-import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
-import type { Exchange } from '../../../src/core/tools/redis-transfer/index.js';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.ts';
+import type { Exchange } from '../../../src/core/tools/redis-transfer/index.ts';
 
 const DAY_MS = 86_400_000;
 /** Covers the rounding of times, and the drift between the clocks of two processes. */

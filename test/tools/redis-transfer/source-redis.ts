@@ -8,19 +8,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 
-import { connectToCluster, findCluster } from '../../../src/core/management/cluster/index.js';
-import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.js';
+import { connectToCluster, findCluster } from '../../../src/core/management/cluster/index.ts';
+import type { Arguments } from '../../../src/core/logic/redis-commands/model/command.ts';
 import {
   clusterExchange,
   parseRedisUrl,
   SourceConnection,
-} from '../../../src/core/tools/redis-transfer/index.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
 import {
   SocketExchange,
   type WireReply,
-} from '../../logic/redis-commands/differential/exchange.js';
-import { until, untilListening } from '../../support/until.js';
-import { dump, type DumpedKey } from './sample-data.js';
+} from '../../logic/redis-commands/differential/exchange.ts';
+import { until, untilListening } from '../../support/until.ts';
+import { dump, type DumpedKey } from './sample-data.ts';
 
 /** The comparison needs the counters of streams, which Redis has since version 7.0. */
 export const HAS_REDIS = /v=7\.0\./.test(String(spawnSync('redis-server', ['--version']).stdout));

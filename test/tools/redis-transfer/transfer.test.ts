@@ -9,11 +9,11 @@ import {
   isUrl,
   writesBetween,
   type Exchange,
-} from '../../../src/core/tools/redis-transfer/index.js';
-import { KeyWriter } from '../../../src/core/tools/import/key-writer.js';
-import { AnswerParser } from '../../../src/core/tools/redis-transfer/exchange.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { localClient } from './local-client.js';
+} from '../../../src/core/tools/redis-transfer/index.ts';
+import { KeyWriter } from '../../../src/core/tools/import/key-writer.ts';
+import { AnswerParser } from '../../../src/core/tools/redis-transfer/exchange.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { localClient } from './local-client.ts';
 
 /** A server that knows only the answers to the given commands, which are named by their first words. */
 function scripted(answers: Readonly<Record<string, unknown>>): RedisSource {

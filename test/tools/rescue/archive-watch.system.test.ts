@@ -4,11 +4,11 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { storePointer } from '../../../src/core/tools/archive/successor-places.js';
-import { ArchiveWatch } from '../../../src/core/tools/rescue/archive-watch.js';
-import { lacksSources } from '../../../src/core/tools/rescue/refusals.js';
-import { until, wallClockMs } from '../../support/until.js';
-import { ArchivedWorld } from '../archive/archived-world.js';
+import { storePointer } from '../../../src/core/tools/archive/successor-places.ts';
+import { ArchiveWatch } from '../../../src/core/tools/rescue/archive-watch.ts';
+import { lacksSources } from '../../../src/core/tools/rescue/refusals.ts';
+import { until, wallClockMs } from '../../support/until.ts';
+import { ArchivedWorld } from '../archive/archived-world.ts';
 
 it('takes a later end of an idle archive for a sign of life, unless that end is in the past', async () => {
   const world = new ArchivedWorld();

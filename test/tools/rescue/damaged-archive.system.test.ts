@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { chooseAfter } from './damaged-archive.js';
+import { chooseAfter } from './damaged-archive.ts';
 
 it.each([
   ['none', false, 2],

@@ -3,12 +3,12 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { Contents } from '../../../src/core/tools/archive/model/contents.js';
-import { openCatalog } from '../../../src/core/tools/archive/open-archive.js';
-import { ArchiverReports } from '../../../src/core/tools/rescue/archiver-reports.js';
-import type { Operator } from '../../../src/core/tools/rescue/options.js';
-import { RescueSources } from '../../../src/core/tools/rescue/sources.js';
-import { ArchivedWorld } from '../archive/archived-world.js';
+import type { Contents } from '../../../src/core/tools/archive/model/contents.ts';
+import { openCatalog } from '../../../src/core/tools/archive/open-archive.ts';
+import { ArchiverReports } from '../../../src/core/tools/rescue/archiver-reports.ts';
+import type { Operator } from '../../../src/core/tools/rescue/options.ts';
+import { RescueSources } from '../../../src/core/tools/rescue/sources.ts';
+import { ArchivedWorld } from '../archive/archived-world.ts';
 
 export function flipByte(path: string): void {
   const bytes = readFileSync(path);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { ArchiverReports } from '../../../src/core/tools/rescue/archiver-reports.js';
-import { decideBeside, problemsOfCopy, REMOTE } from './evidence.js';
+import { ArchiverReports } from '../../../src/core/tools/rescue/archiver-reports.ts';
+import { decideBeside, problemsOfCopy, REMOTE } from './evidence.ts';
 
 const WAITING = 'waiting for the cluster';
 

@@ -2,11 +2,11 @@
 
 import { fileURLToPath } from 'node:url';
 
-import { historiesOf } from '../../../src/core/tools/archive/model/contents.js';
-import { ArchiveWatch } from '../../../src/core/tools/rescue/archive-watch.js';
-import { ArchiverReports } from '../../../src/core/tools/rescue/archiver-reports.js';
-import { planRescue } from '../../../src/core/tools/rescue/plan.js';
-import { SILENCE_MS, surveyOf } from './surveys.js';
+import { historiesOf } from '../../../src/core/tools/archive/model/contents.ts';
+import { ArchiveWatch } from '../../../src/core/tools/rescue/archive-watch.ts';
+import { ArchiverReports } from '../../../src/core/tools/rescue/archiver-reports.ts';
+import { planRescue } from '../../../src/core/tools/rescue/plan.ts';
+import { SILENCE_MS, surveyOf } from './surveys.ts';
 
 export const REMOTE = { host: 'another-host', path: '/backups', isEncrypted: false };
 const COPY = fileURLToPath(new URL('../../fixtures/archive-3', import.meta.url));

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 
-import { describeProposal } from '../../../src/cli/views/render-rescue.js';
+import { describeProposal } from '../../../src/cli/views/render-rescue.ts';
 import {
   planRescue,
   type Loss,
   type RescuePlan,
   type Survey,
-} from '../../../src/core/tools/rescue/plan.js';
-import { SILENCE_MS, surveyOf, withArchive } from './surveys.js';
+} from '../../../src/core/tools/rescue/plan.ts';
+import { SILENCE_MS, surveyOf, withArchive } from './surveys.ts';
 
 const ALONE = '*running silent silent';
 const HALF = '*running running silent silent';

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
-import type { ClusterLayout } from '../../../src/core/io/config/cluster-layout.js';
-import { readRecord } from '../../../src/core/tools/rescue/record.js';
+import type { ClusterLayout } from '../../../src/core/io/config/cluster-layout.ts';
+import { readRecord } from '../../../src/core/tools/rescue/record.ts';
 
 it('reads every field of the record that release 0.8.0 writes', () => {
   const rescueRecordFile = fileURLToPath(new URL('../../fixtures/rescued.json', import.meta.url));

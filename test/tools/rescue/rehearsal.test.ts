@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { createAuthority, createNextAuthority } from '../../../src/core/io/certificates/index.js';
-import type { StateSource } from '../../../src/core/tools/backup/state-source.js';
-import { failureOf, type Rehearsal } from '../../../src/core/tools/rescue/index.js';
-import { requireOwnAuthority } from '../../../src/core/tools/rescue/refusals.js';
+import { createAuthority, createNextAuthority } from '../../../src/core/io/certificates/index.ts';
+import type { StateSource } from '../../../src/core/tools/backup/state-source.ts';
+import { failureOf, type Rehearsal } from '../../../src/core/tools/rescue/index.ts';
+import { requireOwnAuthority } from '../../../src/core/tools/rescue/refusals.ts';
 
 it.each([
   ['an idle archive', true, 70_000, undefined, undefined],

@@ -1,5 +1,5 @@
-import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { ArchiveFacts, NodeFacts, Survey } from '../../../src/core/tools/rescue/plan.js';
+import { ZERO_BALLOT } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { ArchiveFacts, NodeFacts, Survey } from '../../../src/core/tools/rescue/plan.ts';
 
 export const SILENCE_MS = 30_000;
 

@@ -5,14 +5,14 @@
 
 import { describe, expect, test } from 'vitest';
 
-import { checkHistory } from '../../../src/core/tools/checker/index.js';
-import { requireConvergence } from '../../../src/core/tools/simulator/liveness.js';
-import { FAIR } from '../../../src/core/tools/simulator/network/path.js';
-import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { sweep } from '../../support/sweep.js';
-import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
+import { checkHistory } from '../../../src/core/tools/checker/index.ts';
+import { requireConvergence } from '../../../src/core/tools/simulator/liveness.ts';
+import { FAIR } from '../../../src/core/tools/simulator/network/path.ts';
+import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { sweep } from '../../support/sweep.ts';
+import { calmPlan, decidedOf, leaderOf } from './calm-cluster.ts';
 
 /** To run more seeds: `OMNIKV_SEEDS=200`. */
 const SEEDS = Number(process.env.OMNIKV_SEEDS ?? sweep({ part: 1, whole: 4 }));

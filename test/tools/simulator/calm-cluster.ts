@@ -4,9 +4,9 @@ import {
   drawPlan,
   withoutFaults,
   type RunPlan,
-} from '../../../src/core/tools/simulator/base/plan.js';
-import type { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import type { World } from '../../../src/core/tools/simulator/world.js';
+} from '../../../src/core/tools/simulator/base/plan.ts';
+import type { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import type { World } from '../../../src/core/tools/simulator/world.ts';
 
 /** The link latencies are those of one machine. */
 export function calmPlan(prng: Prng, nodeCount: number): RunPlan {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { simulate } from '../../../src/core/entry-points/testing/index.js';
-import { sweep } from '../../support/sweep.js';
-import { CHECKED_MACHINES, runRollingUpgrade } from './checked-machines.js';
+import { simulate } from '../../../src/core/entry-points/testing/index.ts';
+import { sweep } from '../../support/sweep.ts';
+import { CHECKED_MACHINES, runRollingUpgrade } from './checked-machines.ts';
 
 it.each(CHECKED_MACHINES)('no check stops the correct machine $machine.name', async (each) => {
   const seeds = sweep({ part: 1, whole: 30 });

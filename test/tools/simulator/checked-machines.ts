@@ -1,11 +1,11 @@
 /** Runs correct machines in simulated clusters, in which the checks must never raise an alarm (F10, F11). */
 
-import { defineMachine } from '../../../src/core/index.js';
-import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import type { AnyMachine } from '../../../src/core/logic/machine/machine.js';
-import { Prng, simulate } from '../../../src/core/tools/simulator/index.js';
-import { bank, forgetfulBook, randomTransfer } from '../../logic/machine/machines.js';
-import { CommandCheck } from './command-check.js';
+import { defineMachine } from '../../../src/core/index.ts';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import type { AnyMachine } from '../../../src/core/logic/machine/machine.ts';
+import { Prng, simulate } from '../../../src/core/tools/simulator/index.ts';
+import { bank, forgetfulBook, randomTransfer } from '../../logic/machine/machines.ts';
+import { CommandCheck } from './command-check.ts';
 
 const SAFETY_MS = 3_000;
 

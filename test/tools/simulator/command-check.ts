@@ -7,14 +7,14 @@
  * that data which a snapshot loses is noticed at once and not only after a well-timed crash.
  */
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../../src/core/base/errors.js';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import type { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
-import { MachineState, type Outcome } from '../../../src/core/logic/machine/machine-state.js';
-import type { AnyMachine, ApplyContext } from '../../../src/core/logic/machine/machine.js';
-import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
-import { Level9Application } from '../../logic/machine/level-9-application.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../src/core/base/errors.ts';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import type { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.ts';
+import { MachineState, type Outcome } from '../../../src/core/logic/machine/machine-state.ts';
+import type { AnyMachine, ApplyContext } from '../../../src/core/logic/machine/machine.ts';
+import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
+import { Level9Application } from '../../logic/machine/level-9-application.ts';
 
 /** What one replica did. The state and the outcome are encoded. */
 interface Observation {

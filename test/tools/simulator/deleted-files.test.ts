@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { sweep } from '../../support/sweep.js';
-import { survivesDeletions } from './deleted-files.js';
+import { sweep } from '../../support/sweep.ts';
+import { survivesDeletions } from './deleted-files.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 10, whole: 200 }) }, (_, i) => i + 1);
 

@@ -1,11 +1,11 @@
 /** D50 under load: files vanish or are replaced on all nodes, again and again, and then the power fails. */
 
 import assert from 'node:assert/strict';
-import { checkHistory } from '../../../src/core/tools/checker/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { requireConvergence } from '../../../src/core/tools/simulator/liveness.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan } from './calm-cluster.js';
+import { checkHistory } from '../../../src/core/tools/checker/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { requireConvergence } from '../../../src/core/tools/simulator/liveness.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan } from './calm-cluster.ts';
 
 const WRITER = {
   weights: { put: 1 },

@@ -7,14 +7,14 @@ import { tmpdir } from 'node:os';
 
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.js';
+import { nodeFileSystem } from '../../../src/core/io/platform/node/node-file-system.ts';
 import type {
   FileHandle,
   FileSystem,
   FileSystemError,
-} from '../../../src/core/io/platform/ports/index.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { bytesOf, DiskBench } from '../../support/disk-bench.js';
+} from '../../../src/core/io/platform/ports/index.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { bytesOf, DiskBench } from '../../support/disk-bench.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const root = mkdtempSync(`${tmpdir()}/omnikv-disk-`);

@@ -5,13 +5,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
-import { createDataDirectory, type PersistentStorage } from '../../../src/core/io/storage/index.js';
-import { beforeEveryCall, BROKEN } from '../../support/broken-file-systems.js';
-import { bytesOf, DiskBench } from '../../support/disk-bench.js';
-import { IDENTITY, openStorage } from '../../support/open-storage.js';
-import { runStorage, type StorageRunOptions } from '../../support/storage-run.js';
-import { sweep } from '../../support/sweep.js';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.ts';
+import { createDataDirectory, type PersistentStorage } from '../../../src/core/io/storage/index.ts';
+import { beforeEveryCall, BROKEN } from '../../support/broken-file-systems.ts';
+import { bytesOf, DiskBench } from '../../support/disk-bench.ts';
+import { IDENTITY, openStorage } from '../../support/open-storage.ts';
+import { runStorage, type StorageRunOptions } from '../../support/storage-run.ts';
+import { sweep } from '../../support/sweep.ts';
 
 const RUNS = sweep({ part: 50, whole: 120 });
 const SEEDS_TO_CATCH = 40;

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { bytesOf, DiskBench } from '../../support/disk-bench.js';
+import { bytesOf, DiskBench } from '../../support/disk-bench.ts';
 
 const ignore = (): void => undefined;
 

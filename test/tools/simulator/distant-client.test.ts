@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LOG_READ_OPTIONS } from '../../../src/core/runtime/client/archive-calls.js';
-import { persistentClient } from '../../../src/core/runtime/client/index.js';
-import { HostLink } from '../../../src/core/tools/simulator/network/host-link.js';
-import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
+import { LOG_READ_OPTIONS } from '../../../src/core/runtime/client/archive-calls.ts';
+import { persistentClient } from '../../../src/core/runtime/client/index.ts';
+import { HostLink } from '../../../src/core/tools/simulator/network/host-link.ts';
+import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.ts';
 
 const BYTES_PER_SECOND = 50_000;
 /** The link needs 8 s for this, which is more than the default deadline. */

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 import {
   checkFetches,
   PROBE_PLAN,
   requireNewMember,
-} from '../../../src/core/tools/simulator/liveness.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan } from './calm-cluster.js';
+} from '../../../src/core/tools/simulator/liveness.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan } from './calm-cluster.ts';
 
 const ROUND_TRIP_MS = 300;
 

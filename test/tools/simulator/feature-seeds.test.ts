@@ -1,9 +1,9 @@
 /** Each feature runs with only what it needs, so that no other feature can hide its faults. */
 
-import * as marks from '../../../src/core/tools/simulator/base/marks.js';
-import type { Feature, Mark } from '../../../src/core/tools/simulator/index.js';
-import { sweep } from '../../support/sweep.js';
-import { describeSeeds } from './seeds.js';
+import * as marks from '../../../src/core/tools/simulator/base/marks.ts';
+import type { Feature, Mark } from '../../../src/core/tools/simulator/index.ts';
+import { sweep } from '../../support/sweep.ts';
+import { describeSeeds } from './seeds.ts';
 
 const RANGES: readonly (readonly [Feature[], whole: number, readonly Mark[]])[] = [
   [['old-log'], 100, ['level raised in a cluster with data']],

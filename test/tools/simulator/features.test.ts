@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { drawFeatures, FEATURES } from '../../../src/core/tools/simulator/base/features.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { simulate } from '../../../src/core/tools/simulator/index.js';
+import { drawFeatures, FEATURES } from '../../../src/core/tools/simulator/base/features.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { simulate } from '../../../src/core/tools/simulator/index.ts';
 
 it('any two features meet in some seeds, apart from the distant host', () => {
   const runs = Array.from({ length: 5_000 }, (_, seed) => drawFeatures(new Prng(seed)));

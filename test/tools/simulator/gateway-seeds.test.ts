@@ -2,12 +2,12 @@
 
 import { expect, it } from 'vitest';
 
-import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
-import { SentWrites } from '../../../src/core/services/gateway-simulator/process/sent-writes.js';
-import { DISTANT_HOST_MARKS, GATEWAY_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
-import { simulate } from '../../../src/core/tools/simulator/index.js';
-import { sweep } from '../../support/sweep.js';
-import { describeSeeds } from './seeds.js';
+import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.ts';
+import { SentWrites } from '../../../src/core/services/gateway-simulator/process/sent-writes.ts';
+import { DISTANT_HOST_MARKS, GATEWAY_MARKS } from '../../../src/core/tools/simulator/base/marks.ts';
+import { simulate } from '../../../src/core/tools/simulator/index.ts';
+import { sweep } from '../../support/sweep.ts';
+import { describeSeeds } from './seeds.ts';
 
 const EVICTION_MARK = 'need of an eviction checked';
 const VARIABLES_MARK = 'variables kept between calls';

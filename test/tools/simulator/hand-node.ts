@@ -8,25 +8,25 @@ import {
   KvStateMachine,
   type Command,
   type CommandReply,
-} from '../../../src/core/logic/kv/index.js';
-import { membershipOf } from '../../../src/core/base/membership.js';
-import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
+} from '../../../src/core/logic/kv/index.ts';
+import { membershipOf } from '../../../src/core/base/membership.ts';
+import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
 import type {
   StorageBatch,
   StoredState,
-} from '../../../src/core/logic/omnipaxos/model/storage-port.js';
-import type { FileSystem } from '../../../src/core/io/platform/ports/index.js';
-import type { AuditedLog } from '../../../src/core/tools/simulator/invariants/disk-audit.js';
-import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+} from '../../../src/core/logic/omnipaxos/model/storage-port.ts';
+import type { FileSystem } from '../../../src/core/io/platform/ports/index.ts';
+import type { AuditedLog } from '../../../src/core/tools/simulator/invariants/disk-audit.ts';
+import { InvariantViolation } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
 import {
   Invariants,
   type InvariantsOptions,
-} from '../../../src/core/tools/simulator/invariants/invariants.js';
-import { NodeShadow } from '../../../src/core/tools/simulator/invariants/node-shadow.js';
-import type { ObservedNode } from '../../../src/core/tools/simulator/invariants/observed-node.js';
-import type { ShadowLog } from '../../../src/core/tools/simulator/invariants/shadow-log.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
+} from '../../../src/core/tools/simulator/invariants/invariants.ts';
+import { NodeShadow } from '../../../src/core/tools/simulator/invariants/node-shadow.ts';
+import type { ObservedNode } from '../../../src/core/tools/simulator/invariants/observed-node.ts';
+import type { ShadowLog } from '../../../src/core/tools/simulator/invariants/shadow-log.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
 
 export const CONFIGURE: Command = { kind: 'configure', sessionLimit: 4, oneShotLimit: 4 };
 export const REGISTER: Command = { kind: 'register', nonce: new Uint8Array(16).fill(7) };

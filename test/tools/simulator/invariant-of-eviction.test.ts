@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.js';
-import { EvictionCheck } from '../../../src/core/tools/simulator/invariants/eviction.js';
+import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
+import { EvictionCheck } from '../../../src/core/tools/simulator/invariants/eviction.ts';
 
 const EVICTION: Effect = { kind: 'drop', db: 1, key: 'page', isExpired: false, isEvicted: true };
 const DELETE: Effect = { kind: 'drop', db: 0, key: 'list', isExpired: false };

@@ -2,19 +2,19 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Command } from '../../../src/core/logic/kv/index.js';
-import { membershipOf, type Configuration } from '../../../src/core/base/membership.js';
-import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+import type { Command } from '../../../src/core/logic/kv/index.ts';
+import { membershipOf, type Configuration } from '../../../src/core/base/membership.ts';
+import type { Ballot } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
 import {
   checkFetches,
   MAX_FETCHES,
   requireNewMember,
-} from '../../../src/core/tools/simulator/liveness.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan } from './calm-cluster.js';
-import { ballot, brokenBy, CONFIGURE, HandCluster, increment, send } from './hand-node.js';
+} from '../../../src/core/tools/simulator/liveness.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan } from './calm-cluster.ts';
+import { ballot, brokenBy, CONFIGURE, HandCluster, increment, send } from './hand-node.ts';
 
 const N1 = ballot(1, 1);
 const N2: Ballot = { ...ballot(2, 2), configurationId: 2 };

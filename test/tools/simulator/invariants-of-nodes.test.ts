@@ -2,17 +2,17 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { AssertionError } from '../../../src/core/base/assert.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { KvStateMachine, type CommandReply } from '../../../src/core/logic/kv/index.js';
+import { AssertionError } from '../../../src/core/base/assert.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { KvStateMachine, type CommandReply } from '../../../src/core/logic/kv/index.ts';
 import {
   MAX_CHUNK_BYTES,
   MAX_TRANSFER_BYTES,
   MAX_UNDECIDED_BYTES,
-} from '../../../src/core/base/limits.js';
-import { checkMessageSize } from '../../../src/core/tools/simulator/invariants/queue-limits.js';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
+} from '../../../src/core/base/limits.ts';
+import { checkMessageSize } from '../../../src/core/tools/simulator/invariants/queue-limits.ts';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
 import {
   ballot,
   brokenBy,
@@ -22,7 +22,7 @@ import {
   number,
   REGISTER,
   send,
-} from './hand-node.js';
+} from './hand-node.ts';
 
 const N1 = ballot(1, 1);
 const N2 = ballot(2, 2);

@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { KvStateMachine, type Command } from '../../../src/core/logic/kv/index.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
-import { NodeShadow } from '../../../src/core/tools/simulator/invariants/node-shadow.js';
-import { SnapshotFold } from '../../../src/core/tools/simulator/invariants/snapshot-fold.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { KvStateMachine, type Command } from '../../../src/core/logic/kv/index.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
+import { NodeShadow } from '../../../src/core/tools/simulator/invariants/node-shadow.ts';
+import { SnapshotFold } from '../../../src/core/tools/simulator/invariants/snapshot-fold.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { SnapshotEncoder } from '../../../src/core/logic/wire/snapshot-codec.ts';
 import {
   ballot,
   brokenBy,
@@ -17,7 +17,7 @@ import {
   increment,
   REGISTER,
   stateOf,
-} from './hand-node.js';
+} from './hand-node.ts';
 
 const N1 = ballot(1, 1);
 const LOG = [CONFIGURE, REGISTER, increment(1), increment(2)];

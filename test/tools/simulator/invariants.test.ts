@@ -5,11 +5,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
-import { ObservedStorage } from '../../../src/core/tools/simulator/invariants/observed-storage.js';
-import { ManualDisk } from '../../support/manual-disk.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
+import { ObservedStorage } from '../../../src/core/tools/simulator/invariants/observed-storage.ts';
+import { ManualDisk } from '../../support/manual-disk.ts';
 import {
   ballot,
   brokenBy,
@@ -19,7 +19,7 @@ import {
   number,
   REGISTER,
   send,
-} from './hand-node.js';
+} from './hand-node.ts';
 
 const N1 = ballot(1, 1);
 const N2 = ballot(2, 2);

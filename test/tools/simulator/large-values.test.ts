@@ -5,11 +5,11 @@
 
 import { expect, test } from 'vitest';
 
-import type { ClientPlan } from '../../../src/core/tools/simulator/clients/client-plan.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { sweep } from '../../support/sweep.js';
-import { calmPlan, decidedOf, leaderOf } from './calm-cluster.js';
+import type { ClientPlan } from '../../../src/core/tools/simulator/clients/client-plan.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { sweep } from '../../support/sweep.ts';
+import { calmPlan, decidedOf, leaderOf } from './calm-cluster.ts';
 
 const CALLERS = 16;
 /** Puts values of a megabyte one after the other, with a long timeout. */

@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_NODES } from '../../../src/core/tools/simulator/base/plan.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { requireNewMember } from '../../../src/core/tools/simulator/liveness.js';
-import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { sweep } from '../../support/sweep.js';
-import { calmPlan } from './calm-cluster.js';
+import { MAX_NODES } from '../../../src/core/tools/simulator/base/plan.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { requireNewMember } from '../../../src/core/tools/simulator/liveness.ts';
+import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { sweep } from '../../support/sweep.ts';
+import { calmPlan } from './calm-cluster.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 40 }) }, (_, seed) => seed);
 

@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { NARROWING_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
-import { simulate } from '../../../src/core/tools/simulator/index.js';
-import { sweep } from '../../support/sweep.js';
-import { describeSeeds } from './seeds.js';
+import { NARROWING_MARKS } from '../../../src/core/tools/simulator/base/marks.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
+import { simulate } from '../../../src/core/tools/simulator/index.ts';
+import { sweep } from '../../support/sweep.ts';
+import { describeSeeds } from './seeds.ts';
 
 const features = ['narrowing'] as const;
 

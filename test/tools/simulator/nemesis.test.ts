@@ -1,11 +1,11 @@
 /** The nemesis must repair what it breaks. */
 
 import { expect, it } from 'vitest';
-import { EventQueue } from '../../../src/core/tools/simulator/base/event-queue.js';
-import { Nemesis } from '../../../src/core/tools/simulator/nemesis.js';
-import { drawPlan } from '../../../src/core/tools/simulator/base/plan.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import type { World } from '../../../src/core/tools/simulator/world.js';
+import { EventQueue } from '../../../src/core/tools/simulator/base/event-queue.ts';
+import { Nemesis } from '../../../src/core/tools/simulator/nemesis.ts';
+import { drawPlan } from '../../../src/core/tools/simulator/base/plan.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import type { World } from '../../../src/core/tools/simulator/world.ts';
 
 it('restarts a node that exits after the fault phase because of an earlier disk fault', () => {
   const queue = new EventQueue();

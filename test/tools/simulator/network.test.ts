@@ -4,13 +4,13 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { EventQueue } from '../../../src/core/tools/simulator/base/event-queue.js';
-import type { NetworkEvent } from '../../../src/core/tools/simulator/network/simulated-network.js';
-import { SimulatedNetwork } from '../../../src/core/tools/simulator/network/simulated-network.js';
-import type { NetworkPlan } from '../../../src/core/tools/simulator/base/plan.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { FrameReader } from '../../../src/core/logic/wire/index.js';
-import { forge } from '../../logic/wire/frames.js';
+import { EventQueue } from '../../../src/core/tools/simulator/base/event-queue.ts';
+import type { NetworkEvent } from '../../../src/core/tools/simulator/network/simulated-network.ts';
+import { SimulatedNetwork } from '../../../src/core/tools/simulator/network/simulated-network.ts';
+import type { NetworkPlan } from '../../../src/core/tools/simulator/base/plan.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { FrameReader } from '../../../src/core/logic/wire/index.ts';
+import { forge } from '../../logic/wire/frames.ts';
 
 const CALM: NetworkPlan = {
   bytesPerSecond: Infinity,

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 
-import { SHORT_TURN, sweep } from '../../support/sweep.js';
-import { runWithOlderCode } from './older-code.js';
+import { SHORT_TURN, sweep } from '../../support/sweep.ts';
+import { runWithOlderCode } from './older-code.ts';
 
 /** Nodes stop in this seed, which is cheap enough for CI. */
 const FIRST_SEED = 11;

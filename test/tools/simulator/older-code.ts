@@ -1,9 +1,9 @@
 /** Runs a bank in simulated clusters in which some nodes have older code, which throws. */
 
-import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { simulate } from '../../../src/core/tools/simulator/index.js';
-import { bank, randomTransfer } from '../../logic/machine/machines.js';
-import { CommandCheck } from './command-check.js';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import { simulate } from '../../../src/core/tools/simulator/index.ts';
+import { bank, randomTransfer } from '../../logic/machine/machines.ts';
+import { CommandCheck } from './command-check.ts';
 
 const SAFETY_MS = 4_000;
 

@@ -2,14 +2,14 @@
 
 import { expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.js';
-import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import type { Command, CommandReply } from '../../../src/core/logic/kv/operations/command.ts';
+import { MachineApplication } from '../../../src/core/logic/machine/application/machine-application.ts';
 import {
   checkFailure,
   OutcomeLog,
-} from '../../../src/core/tools/simulator/invariants/outcome-log.js';
+} from '../../../src/core/tools/simulator/invariants/outcome-log.ts';
 
 const MACHINE = { name: 'one/1', initial: () => ({}), apply: () => 1 };
 const operation = { kind: 'apply', command: '0' } as const;

@@ -16,14 +16,14 @@ import {
   PARTITIONS,
   quorumLoss,
   uniform,
-} from '../../../src/core/tools/simulator/network/partitions.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
+} from '../../../src/core/tools/simulator/network/partitions.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
 import {
   allBut,
   majority,
   quorumConnectedCore,
   quorumConnectedNodes,
-} from '../../support/connectivity.js';
+} from '../../support/connectivity.ts';
 
 const SIZES = [3, 4, 5, 6, 7].map((count) => Array.from({ length: count }, (_, i) => 10 * (i + 1)));
 

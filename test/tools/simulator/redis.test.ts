@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.js';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.js';
-import { REDIS_MARKS } from '../../../src/core/tools/simulator/base/marks.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { CoordinationCheck } from '../../../src/core/tools/simulator/invariants/coordination.js';
-import { requireConvergence, requireExpiry } from '../../../src/core/tools/simulator/liveness.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan, leaderOf } from './calm-cluster.js';
+import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
+import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import { REDIS_MARKS } from '../../../src/core/tools/simulator/base/marks.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { CoordinationCheck } from '../../../src/core/tools/simulator/invariants/coordination.ts';
+import { requireConvergence, requireExpiry } from '../../../src/core/tools/simulator/liveness.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan, leaderOf } from './calm-cluster.ts';
 
 const REDIS = {
   startMs: 0,

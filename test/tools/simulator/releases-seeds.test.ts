@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { runReleases } from './releases.js';
+import { sweep } from '../../support/sweep.ts';
+import { runReleases } from './releases.ts';
 
 const SEEDS_PER_TEST = 10;
 const firstSeeds = Array.from(

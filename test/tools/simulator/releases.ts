@@ -1,10 +1,10 @@
 /** Runs the ledger in simulated clusters, in which each start of a node draws one of its releases. */
 
-import { encodeData } from '../../../src/core/logic/machine/data-codec.js';
-import { Prng, simulate } from '../../../src/core/tools/simulator/index.js';
-import { ReleaseCheck } from '../../../src/core/tools/simulator/invariants/release-check.js';
-import * as ledger from '../../logic/machine/releases.js';
-import { bank, randomTransfer } from '../../logic/machine/machines.js';
+import { encodeData } from '../../../src/core/logic/machine/data-codec.ts';
+import { Prng, simulate } from '../../../src/core/tools/simulator/index.ts';
+import { ReleaseCheck } from '../../../src/core/tools/simulator/invariants/release-check.ts';
+import * as ledger from '../../logic/machine/releases.ts';
+import { bank, randomTransfer } from '../../logic/machine/machines.ts';
 
 const SAFETY_MS = 3_000;
 

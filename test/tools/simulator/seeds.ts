@@ -7,9 +7,9 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.js';
-import { MARKS, type Feature, type Mark } from '../../../src/core/tools/simulator/index.js';
-import { SHORT_TURN } from '../../support/sweep.js';
+import { simulateSeed } from '../../../src/core/services/gateway-simulator/index.ts';
+import { MARKS, type Feature, type Mark } from '../../../src/core/tools/simulator/index.ts';
+import { SHORT_TURN } from '../../support/sweep.ts';
 
 const SEEDS_PER_TEST = 25;
 /** This many seeds hit every coverage mark. */

@@ -5,20 +5,20 @@
 
 import { describe, expect, test } from 'vitest';
 
-import type { CallbackClient } from '../../../src/core/runtime/client/callback-client.js';
-import type { NodeConnection } from '../../../src/core/runtime/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.js';
-import { Caller } from '../../../src/core/tools/simulator/clients/caller.js';
+import type { CallbackClient } from '../../../src/core/runtime/client/callback-client.ts';
+import type { NodeConnection } from '../../../src/core/runtime/client/index.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import { Caller } from '../../../src/core/tools/simulator/clients/caller.ts';
 import {
   drawClientPlan,
   type ClientPlan,
-} from '../../../src/core/tools/simulator/clients/client-plan.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
-import { Life } from '../../../src/core/tools/simulator/base/life.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { sweep } from '../../support/sweep.js';
-import { calmPlan, leaderOf } from './calm-cluster.js';
+} from '../../../src/core/tools/simulator/clients/client-plan.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
+import { Life } from '../../../src/core/tools/simulator/base/life.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { sweep } from '../../support/sweep.ts';
+import { calmPlan, leaderOf } from './calm-cluster.ts';
 
 const INCREMENTS: ClientPlan = {
   weights: { increment: 1 },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { simulate } from '../../../src/core/tools/simulator/index.js';
+import { simulate } from '../../../src/core/tools/simulator/index.ts';
 
 // A leader stays long if a needed follower takes two syncs for an entry, so that its disk looks slow too.
 it('a stalled leader that stays long is still replaced in time (E11)', { timeout: 600_000 }, () => {

@@ -1,7 +1,7 @@
 /** A simulated cluster with a gateway, whose links are so slow that 100 KB take a second. */
 
-import { FAIR, type LinkWeather } from '../../../src/core/tools/simulator/network/path.js';
-import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.js';
+import { FAIR, type LinkWeather } from '../../../src/core/tools/simulator/network/path.ts';
+import { SimulatedCluster } from '../../services/redis-gateway/simulated-gateway.ts';
 
 export const BYTES_PER_SECOND = 100_000;
 

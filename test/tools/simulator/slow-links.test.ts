@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { FAIR } from '../../../src/core/tools/simulator/network/path.js';
-import { isServing } from '../../../src/core/tools/simulator/stable-leader.js';
-import { BYTES_PER_SECOND, slowLinkCluster } from './slow-link-cluster.js';
+import { FAIR } from '../../../src/core/tools/simulator/network/path.ts';
+import { isServing } from '../../../src/core/tools/simulator/stable-leader.ts';
+import { BYTES_PER_SECOND, slowLinkCluster } from './slow-link-cluster.ts';
 
 describe('on slow links, the leader stays', () => {
   it('during one entry that takes ten rounds', async () => {

@@ -5,13 +5,13 @@
 
 import { expect, test } from 'vitest';
 
-import { checkHistory } from '../../../src/core/tools/checker/index.js';
-import { requireConvergence } from '../../../src/core/tools/simulator/liveness.js';
-import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan, leaderOf } from './calm-cluster.js';
-import { joinsBusyLoneMember } from './distant-learner.js';
+import { checkHistory } from '../../../src/core/tools/checker/index.ts';
+import { requireConvergence } from '../../../src/core/tools/simulator/liveness.ts';
+import type { CutLink } from '../../../src/core/tools/simulator/network/partitions.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan, leaderOf } from './calm-cluster.ts';
+import { joinsBusyLoneMember } from './distant-learner.ts';
 
 /** Enough callers that the entries which only the leader accepts reach beyond the next snapshot. */
 const WRITER = {

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 
-import { assertRule } from '../../../src/core/base/assert.js';
-import { ArchiveWorld } from '../../../src/core/tools/simulator/archive/archive-world.js';
-import { Prng } from '../../../src/core/tools/simulator/base/prng.js';
-import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.js';
-import { World } from '../../../src/core/tools/simulator/world.js';
-import { calmPlan } from './calm-cluster.js';
+import { assertRule } from '../../../src/core/base/assert.ts';
+import { ArchiveWorld } from '../../../src/core/tools/simulator/archive/archive-world.ts';
+import { Prng } from '../../../src/core/tools/simulator/base/prng.ts';
+import { INVARIANTS } from '../../../src/core/tools/simulator/invariants/invariant-violation.ts';
+import { World } from '../../../src/core/tools/simulator/world.ts';
+import { calmPlan } from './calm-cluster.ts';
 
 it.each([
   ['fails', 0, INVARIANTS[49]],

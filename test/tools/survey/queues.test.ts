@@ -2,15 +2,15 @@
 
 import { deflateSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { queuesToJson, renderQueues } from '../../../src/cli/operations/queue-report.js';
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.js';
-import { QueueTrends } from '../../../src/core/services/dashboard/queue-trends.js';
-import { openKey } from '../../../src/core/services/dashboard/redis-keys.js';
-import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
-import { QueueFinder } from '../../../src/core/tools/survey/index.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { localClient } from '../redis-transfer/local-client.js';
+import { queuesToJson, renderQueues } from '../../../src/cli/operations/queue-report.ts';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { ALL_RIGHTS } from '../../../src/core/logic/redis-commands/model/rights.ts';
+import { QueueTrends } from '../../../src/core/services/dashboard/queue-trends.ts';
+import { openKey } from '../../../src/core/services/dashboard/redis-keys.ts';
+import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.ts';
+import { QueueFinder } from '../../../src/core/tools/survey/index.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { localClient } from '../redis-transfer/local-client.ts';
 
 const ids = (length: number) => Array.from({ length }, (_, n) => String(n + 1));
 

@@ -1,12 +1,12 @@
 /** The survey counts every key once, in short steps and bounded memory. */
 
 import { expect, it } from 'vitest';
-import { Workload } from '../../../src/core/services/dashboard/workload.js';
-import { openKey } from '../../../src/core/services/dashboard/redis-keys.js';
-import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.js';
-import { KeySurvey, walkKeys } from '../../../src/core/tools/survey/index.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { localClient } from '../redis-transfer/local-client.js';
+import { Workload } from '../../../src/core/services/dashboard/workload.ts';
+import { openKey } from '../../../src/core/services/dashboard/redis-keys.ts';
+import { ALL_DATABASES, clusterExchange } from '../../../src/core/tools/redis-transfer/index.ts';
+import { KeySurvey, walkKeys } from '../../../src/core/tools/survey/index.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { localClient } from '../redis-transfer/local-client.ts';
 
 const names = (prefix: string, length: number) => Array.from({ length }, (_, n) => prefix + n);
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { sweep } from '../../support/sweep.js';
-import { FAULTS } from '../import/disturbed-cluster.js';
-import { ENDINGS, runScenario } from './interrupted-carrying.js';
+import { sweep } from '../../support/sweep.ts';
+import { FAULTS } from '../import/disturbed-cluster.ts';
+import { ENDINGS, runScenario } from './interrupted-carrying.ts';
 
 const MIN_STEP_COUNT = 30;
 

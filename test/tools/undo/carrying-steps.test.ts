@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 
-import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import { carryJobs } from '../../../src/core/tools/undo/carry-jobs.js';
-import { keysOfState } from '../../../src/core/tools/undo/job-keys.js';
-import { listState } from '../../../src/core/tools/undo/plan-carrying.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import { HIDDEN } from '../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import { carryJobs } from '../../../src/core/tools/undo/carry-jobs.ts';
+import { keysOfState } from '../../../src/core/tools/undo/job-keys.ts';
+import { listState } from '../../../src/core/tools/undo/plan-carrying.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
 import {
   addBullMq,
   CHAIN_IN_CHORD,
@@ -12,8 +12,8 @@ import {
   planOf,
   sidekiqJob,
   stateOf,
-} from './job-states.js';
-import { clientOf } from './local-cluster.js';
+} from './job-states.ts';
+import { clientOf } from './local-cluster.ts';
 
 async function undone(restored: string[][], ...newer: string[][][]) {
   const redis = new LocalRedis();

@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { Interruption } from '../../../src/cli/terminal/interruption.js';
-import { Output } from '../../../src/cli/terminal/output.js';
-import { findNewerJobs, finishCarrying } from '../../../src/cli/undo/carry-command.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.js';
-import type { Past, State } from '../../../src/core/tools/undo/index.js';
-import { listState } from '../../../src/core/tools/undo/plan-carrying.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { addBullMq, sidekiqJob, stateOf } from './job-states.js';
-import { clientOf } from './local-cluster.js';
+import { Interruption } from '../../../src/cli/terminal/interruption.ts';
+import { Output } from '../../../src/cli/terminal/output.ts';
+import { findNewerJobs, finishCarrying } from '../../../src/cli/undo/carry-command.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { HIGHEST_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
+import type { Past, State } from '../../../src/core/tools/undo/index.ts';
+import { listState } from '../../../src/core/tools/undo/plan-carrying.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { addBullMq, sidekiqJob, stateOf } from './job-states.ts';
+import { clientOf } from './local-cluster.ts';
 
 const FLUSH = { history: 1, index: 1, timeMs: 0, databases: [0] };
 const UNDO = { id: 'undo', before: FLUSH, databases: [0], exchange: { ...FLUSH, index: 9 } };

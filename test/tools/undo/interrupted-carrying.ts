@@ -5,11 +5,11 @@
 
 import assert from 'node:assert/strict';
 
-import { carryJobs, type Carried } from '../../../src/core/tools/undo/carry-jobs.js';
-import { keysOfState } from '../../../src/core/tools/undo/job-keys.js';
-import type { CarryingPlan } from '../../../src/core/tools/undo/plan-carrying.js';
-import { Cluster, HeldProcess, type Fault } from '../import/disturbed-cluster.js';
-import { addBullMq, planOf, sidekiqJob, stateOf } from './job-states.js';
+import { carryJobs, type Carried } from '../../../src/core/tools/undo/carry-jobs.ts';
+import { keysOfState } from '../../../src/core/tools/undo/job-keys.ts';
+import type { CarryingPlan } from '../../../src/core/tools/undo/plan-carrying.ts';
+import { Cluster, HeldProcess, type Fault } from '../import/disturbed-cluster.ts';
+import { addBullMq, planOf, sidekiqJob, stateOf } from './job-states.ts';
 
 /** A `rival` is a second command, which does all the work while the first one is held. */
 export const ENDINGS = ['killed', 'survives', 'rival'] as const;

@@ -1,8 +1,8 @@
 /** States with a few jobs in each library's layout. test/redis-clients/undo-jobs.test.js has the real libraries. */
 
-import type { State } from '../../../src/core/tools/undo/job-keys.js';
-import { listState, planCarrying } from '../../../src/core/tools/undo/plan-carrying.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+import type { State } from '../../../src/core/tools/undo/job-keys.ts';
+import { listState, planCarrying } from '../../../src/core/tools/undo/plan-carrying.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
 
 export function stateOf(commands: readonly (readonly string[])[]): State {
   const redis = new LocalRedis();

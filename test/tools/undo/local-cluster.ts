@@ -1,15 +1,15 @@
 /** A client of a `LocalRedis`, for tests of an undo that need no faults. */
 
-import { ByteWriter } from '../../../src/core/base/codec/byte-writer.js';
-import { BatchReader } from '../../../src/core/logic/redis-commands/batch/batch.js';
+import { ByteWriter } from '../../../src/core/base/codec/byte-writer.ts';
+import { BatchReader } from '../../../src/core/logic/redis-commands/batch/batch.ts';
 import {
   beginResults,
   endResults,
   writeResult,
-} from '../../../src/core/logic/redis-commands/batch/results.js';
-import { packEntries } from '../../../src/core/logic/wire/packed-entries.js';
-import { Client, type Request } from '../../../src/core/runtime/client/client.js';
-import type { LocalRedis } from '../../logic/redis-commands/local-redis.js';
+} from '../../../src/core/logic/redis-commands/batch/results.ts';
+import { packEntries } from '../../../src/core/logic/wire/packed-entries.ts';
+import { Client, type Request } from '../../../src/core/runtime/client/client.ts';
+import type { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
 
 /** Answers one unit of each batch. `log` has the entries that the nodes still hold, by index. */
 export function clientOf(redis: LocalRedis, log: readonly (Uint8Array | undefined)[] = []): Client {

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.js';
-import type { KeptFlushes, RecordedChange } from '../../../src/core/logic/wire/kept-flushes.js';
-import type { Client } from '../../../src/core/runtime/client/index.js';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
+import type { KeptFlushes, RecordedChange } from '../../../src/core/logic/wire/kept-flushes.ts';
+import type { Client } from '../../../src/core/runtime/client/index.ts';
 import {
   flushAfterExchange,
   markFlush,
@@ -14,8 +14,8 @@ import {
   objectionToList,
   proposeFlushes,
   stateBefore,
-} from '../../../src/core/tools/undo/index.js';
-import { RedisWorld } from '../../runtime/replica/redis-world.js';
+} from '../../../src/core/tools/undo/index.ts';
+import { RedisWorld } from '../../runtime/replica/redis-world.ts';
 
 const NEED = { moment: { kind: 'latest' }, keepsJobs: false } as const;
 

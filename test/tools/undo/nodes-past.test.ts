@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { StateKeys } from '../../../src/core/tools/import/index.js';
-import type { StateSource } from '../../../src/core/tools/backup/index.js';
+import { StateKeys } from '../../../src/core/tools/import/index.ts';
+import type { StateSource } from '../../../src/core/tools/backup/index.ts';
 import {
   heedsOmissionsByDatabase,
   listsEachDatabase,
@@ -10,7 +10,7 @@ import {
   recognisesTheOtherSource,
   replaysEveryEntryOrFails,
   saysWhatIsGone,
-} from './node-scenarios.js';
+} from './node-scenarios.ts';
 
 it('the nodes and the archive recognise the undos of each other (Y57)', recognisesTheOtherSource);
 it(

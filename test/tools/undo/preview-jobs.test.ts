@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 
-import { noteForecast } from '../../../src/cli/undo/render-jobs.js';
-import type { Output } from '../../../src/cli/terminal/output.js';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.js';
-import { previewJobs, type JobPreview, type Past } from '../../../src/core/tools/undo/index.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { addBullMq, celeryMessage, sidekiqJob, stateOf } from './job-states.js';
-import { clientOf } from './local-cluster.js';
+import { noteForecast } from '../../../src/cli/undo/render-jobs.ts';
+import type { Output } from '../../../src/cli/terminal/output.ts';
+import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
+import { previewJobs, type JobPreview, type Past } from '../../../src/core/tools/undo/index.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { addBullMq, celeryMessage, sidekiqJob, stateOf } from './job-states.ts';
+import { clientOf } from './local-cluster.ts';
 
 /** The flush is entry 0. The past has the next entry, and the nodes have all but `lostIdx`. */
 function previewOf(

@@ -1,13 +1,13 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 
-import { Interruption } from '../../../src/cli/terminal/interruption.js';
-import { Output } from '../../../src/cli/terminal/output.js';
-import { reviewJobs } from '../../../src/cli/undo/review-jobs.js';
-import { OmnikvError } from '../../../src/core/base/errors.js';
-import type { Past } from '../../../src/core/tools/undo/index.js';
-import { LocalRedis } from '../../logic/redis-commands/local-redis.js';
-import { addBullMq, stateOf } from './job-states.js';
-import { clientOf } from './local-cluster.js';
+import { Interruption } from '../../../src/cli/terminal/interruption.ts';
+import { Output } from '../../../src/cli/terminal/output.ts';
+import { reviewJobs } from '../../../src/cli/undo/review-jobs.ts';
+import { OmnikvError } from '../../../src/core/base/errors.ts';
+import type { Past } from '../../../src/core/tools/undo/index.ts';
+import { LocalRedis } from '../../logic/redis-commands/local-redis.ts';
+import { addBullMq, stateOf } from './job-states.ts';
+import { clientOf } from './local-cluster.ts';
 
 // Test files share their modules, so a mock of `canAsk` would depend on the order of the files.
 beforeEach(() => {

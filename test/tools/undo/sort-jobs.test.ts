@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { forecastJobs } from '../../../src/core/tools/undo/forecast.js';
-import type { State } from '../../../src/core/tools/undo/job-keys.js';
-import { listState } from '../../../src/core/tools/undo/plan-carrying.js';
-import { removeJobs } from '../../../src/core/tools/undo/remove-carried.js';
+import { forecastJobs } from '../../../src/core/tools/undo/forecast.ts';
+import type { State } from '../../../src/core/tools/undo/job-keys.ts';
+import { listState } from '../../../src/core/tools/undo/plan-carrying.ts';
+import { removeJobs } from '../../../src/core/tools/undo/remove-carried.ts';
 import {
   addBullMq,
   celeryMessage,
@@ -14,7 +14,7 @@ import {
   restoredOf,
   sidekiqJob,
   stateOf,
-} from './job-states.js';
+} from './job-states.ts';
 
 const EMPTY = stateOf([]);
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import type { DatabaseChange } from '../../../src/core/tools/archive/index.js';
-import { markFlush } from '../../../src/core/tools/undo/index.js';
+import type { DatabaseChange } from '../../../src/core/tools/archive/index.ts';
+import { markFlush } from '../../../src/core/tools/undo/index.ts';
 
 const PLACE = { history: 1, timeMs: 0 };
 

@@ -1,8 +1,8 @@
 /** Builds the quoted command lines from which the renderings of actions are composed. */
 
-import { COMMAND_PLACES } from './command-places.js';
-import { commandLine, shellQuote } from '../text/escape.js';
-import type { Audience, SupervisedAudience } from './audience.js';
+import { COMMAND_PLACES } from './command-places.ts';
+import { commandLine, shellQuote } from '../text/escape.ts';
+import type { Audience, SupervisedAudience } from './audience.ts';
 
 /** A command that can be pasted, or a step in words. */
 export interface Line {

@@ -1,6 +1,6 @@
 /** Arranges prose and commands in lines, so that each command can be copied up to the end of its line. */
 
-import type { Line } from './command-lines.js';
+import type { Line } from './command-lines.ts';
 
 /** The shell's operators are the only text that continues a command. */
 const OPERATOR = /^ (?:\||&&) /;

@@ -1,7 +1,7 @@
-export * from './actions.js';
-export * from './audience.js';
-export { renderAdvice, renderAll, renderLines, renderSuggestions } from './render.js';
-export { commandOf, leadOf } from './flow.js';
-export { restoreInPlace, restoreShortLog } from './restore-copies.js';
-export { layOut } from './renderings.js';
-export type { Line } from './command-lines.js';
+export * from './actions.ts';
+export * from './audience.ts';
+export { renderAdvice, renderAll, renderLines, renderSuggestions } from './render.ts';
+export { commandOf, leadOf } from './flow.ts';
+export { restoreInPlace, restoreShortLog } from './restore-copies.ts';
+export { layOut } from './renderings.ts';
+export type { Line } from './command-lines.ts';

@@ -1,6 +1,6 @@
 /** The renderings that involve another host: letting it join, running a command there, and copying from it. */
 
-import { commandLine, printableLine } from '../text/escape.js';
+import { commandLine, printableLine } from '../text/escape.ts';
 import {
   omnikv,
   type Action,
@@ -10,8 +10,8 @@ import {
   type RescueOnAction,
   type StartArchiverAction,
   type UndoAction,
-} from './actions.js';
-import type { Audience } from './audience.js';
+} from './actions.ts';
+import type { Audience } from './audience.ts';
 import {
   command,
   containerOf,
@@ -23,8 +23,8 @@ import {
   statefulSetOf,
   withoutFlag,
   type Line,
-} from './command-lines.js';
-import { flow } from './flow.js';
+} from './command-lines.ts';
+import { flow } from './flow.ts';
 
 /** A string is a command for the reader's shell. An action is rendered for the same audience. */
 export type Step = string | Line | Action;

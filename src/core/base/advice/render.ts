@@ -1,10 +1,10 @@
 /** Turns advice into the text for one audience. */
 
-import { actionsOf, type Action, type Advice } from './actions.js';
-import { SHELL, type Audience } from './audience.js';
-import type { Line } from './command-lines.js';
-import { layOut, linesOf } from './renderings.js';
-import { isPossible } from './retry.js';
+import { actionsOf, type Action, type Advice } from './actions.ts';
+import { SHELL, type Audience } from './audience.ts';
+import type { Line } from './command-lines.ts';
+import { layOut, linesOf } from './renderings.ts';
+import { isPossible } from './retry.ts';
 
 /** The text has several lines if anything follows a command. */
 export function renderAdvice(advice: Advice, audience: Audience = SHELL): string {

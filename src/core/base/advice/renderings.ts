@@ -3,7 +3,7 @@
  * compiler reports a new action or a new audience that lacks a rendering.
  */
 
-import { commandLine } from '../text/escape.js';
+import { commandLine } from '../text/escape.ts';
 import {
   advice,
   elsewhere,
@@ -23,8 +23,8 @@ import {
   type ProcessAction,
   type RestoreArchiveAction,
   type StopAsRootAction,
-} from './actions.js';
-import type { Audience, SupervisedAudience } from './audience.js';
+} from './actions.ts';
+import type { Audience, SupervisedAudience } from './audience.ts';
 import {
   asOwner,
   command,
@@ -40,8 +40,8 @@ import {
   systemctl,
   withoutFlag,
   type Line,
-} from './command-lines.js';
-import { flow } from './flow.js';
+} from './command-lines.ts';
+import { flow } from './flow.ts';
 import {
   copyArchive,
   joinAgain,
@@ -51,8 +51,8 @@ import {
   startArchiver,
   undo,
   type Step,
-} from './procedures.js';
-import { retry } from './retry.js';
+} from './procedures.ts';
+import { retry } from './retry.ts';
 
 type Kind = Action['kind'];
 type Reader = Audience['supervisor'];

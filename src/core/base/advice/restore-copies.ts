@@ -1,6 +1,6 @@
 /** Advice for data directories on which no node may start, but which `restore --from` can read. */
 
-import { advice, omnikv, type Action, type Advice } from './actions.js';
+import { advice, omnikv, type Action, type Advice } from './actions.ts';
 
 /** Replaces the cluster by a new one of `nodeCount` nodes, with the newest data among `paths`. */
 export function restoreInPlace(paths: readonly string[], nodeCount: number): Action {

@@ -1,9 +1,9 @@
 /** Renders the advice to run the reader's own command again, so that none of its arguments gets lost. */
 
-import { commandLine } from '../text/escape.js';
-import type { Action, FlagChanges, RetryAction } from './actions.js';
-import type { Audience, Invocation, TypedPart } from './audience.js';
-import { command, onAnotherHost, prose, withoutFlag, type Line } from './command-lines.js';
+import { commandLine } from '../text/escape.ts';
+import type { Action, FlagChanges, RetryAction } from './actions.ts';
+import type { Audience, Invocation, TypedPart } from './audience.ts';
+import { command, onAnotherHost, prose, withoutFlag, type Line } from './command-lines.ts';
 
 /**
  * Each of these flags discards data or selects other data, so an earlier `--yes` does not cover it.

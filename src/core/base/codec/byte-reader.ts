@@ -7,12 +7,12 @@
  * cannot overflow the stack.
  */
 
-import { fastViewOf, readByteString, type ByteString } from './byte-string.js';
-import { readUtf8 } from './utf8.js';
-import { DecodeFailure } from './decode-failure.js';
-import { readU64 } from './fixed-width.js';
-import { readRecurringString } from './recent-strings.js';
-import type { SlabCopies } from './slab-copies.js';
+import { fastViewOf, readByteString, type ByteString } from './byte-string.ts';
+import { readUtf8 } from './utf8.ts';
+import { DecodeFailure } from './decode-failure.ts';
+import { readU64 } from './fixed-width.ts';
+import { readRecurringString } from './recent-strings.ts';
+import type { SlabCopies } from './slab-copies.ts';
 
 /**
  * What `bytes()` returns. Views are the cheapest, but keep the whole source alive. Copies in shared

@@ -5,7 +5,7 @@
 
 import { Buffer, isAscii as isAsciiBuffer, isUtf8 } from 'node:buffer';
 
-import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.js';
+import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.ts';
 
 /** A string with one character, from 0 to 255, for each byte: Node's `latin1` encoding. */
 export type ByteString = string;

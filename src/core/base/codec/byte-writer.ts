@@ -7,11 +7,11 @@
  * `u8` does not check its value.
  */
 
-import { assert } from '../assert.js';
-import { writeByteString, type ByteString } from './byte-string.js';
-import { copyBytes } from './copy-bytes.js';
-import { utf8SizeBytes, writeUtf8 } from './utf8.js';
-import { writeU64 } from './fixed-width.js';
+import { assert } from '../assert.ts';
+import { writeByteString, type ByteString } from './byte-string.ts';
+import { copyBytes } from './copy-bytes.ts';
+import { utf8SizeBytes, writeUtf8 } from './utf8.ts';
+import { writeU64 } from './fixed-width.ts';
 
 const MAX_UINT_BYTES = 8;
 /** Up to this length a loop is faster than `TextEncoder`, and the length takes one byte. */

@@ -8,7 +8,7 @@
 
 import { crc32 as nativeCrc32 } from 'node:zlib';
 
-import { assert } from '../assert.js';
+import { assert } from '../assert.ts';
 
 /** Below this size, a call into zlib (about 190 ns) costs more than the JavaScript table. */
 const NATIVE_FROM_BYTES = 64;

@@ -6,8 +6,8 @@
  * mutated input should expose.
  */
 
-import { ByteReader, type BytesAs } from './byte-reader.js';
-import { DecodeFailure } from './decode-failure.js';
+import { ByteReader, type BytesAs } from './byte-reader.ts';
+import { DecodeFailure } from './decode-failure.ts';
 
 export interface ProtocolError {
   readonly code: 'OMNIKV_PROTOCOL';

@@ -6,10 +6,10 @@
  * calls.
  */
 
-import { MAX_PID } from '../limits.js';
-import type { ByteReader } from './byte-reader.js';
-import type { ByteWriter } from './byte-writer.js';
-import { notKnown } from './decode-failure.js';
+import { MAX_PID } from '../limits.ts';
+import type { ByteReader } from './byte-reader.ts';
+import type { ByteWriter } from './byte-writer.ts';
+import { notKnown } from './decode-failure.ts';
 
 export interface Field<T> {
   write(writer: ByteWriter, value: T): void;

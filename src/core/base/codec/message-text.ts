@@ -4,7 +4,7 @@
  * this encoding (R5).
  */
 
-import type { ByteWriter } from './byte-writer.js';
+import type { ByteWriter } from './byte-writer.ts';
 
 export const MAX_MESSAGE_BYTES = 2_048;
 /** A UTF-16 code unit takes at most three bytes in UTF-8. */

@@ -4,7 +4,7 @@
  * The result always equals that of `readByteString`.
  */
 
-import { readByteString, type ByteString } from './byte-string.js';
+import { readByteString, type ByteString } from './byte-string.ts';
 
 const MAX_LENGTH = 128;
 const SLOT_BITS = 10;

@@ -8,9 +8,9 @@
  * U+E000 to U+FFFF.
  */
 
-import { utf8ByteLength } from '../text.js';
-import { isUtf8Array, nativeUtf8Size, writeByteString } from './byte-string.js';
-import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.js';
+import { utf8ByteLength } from '../text.ts';
+import { isUtf8Array, nativeUtf8Size, writeByteString } from './byte-string.ts';
+import { MAX_SHORT_ASCII, shortAscii } from './short-ascii.ts';
 
 const encoder = new TextEncoder();
 /** `ignoreBOM` keeps a leading U+FEFF, which is part of the key. */

@@ -1,6 +1,6 @@
 /** The limits on frames, sockets and handshakes, between nodes and with clients. */
 
-import { KiB, MiB } from './units.js';
+import { KiB, MiB } from './units.ts';
 
 /** The largest frame between nodes, and the largest record of a segment (N5, D11). */
 export const MAX_PEER_FRAME_BYTES = 16 * MiB;

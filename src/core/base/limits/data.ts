@@ -1,6 +1,6 @@
 /** The sizes of keys and values, and of the requests and responses that carry them. */
 
-import { KiB, MiB } from './units.js';
+import { KiB, MiB } from './units.ts';
 
 /** The size limits of keys, values and single requests (R5). */
 export const MAX_KEY_BYTES = 1 * KiB;

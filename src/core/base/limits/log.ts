@@ -1,6 +1,6 @@
 /** The segment files of the log, their syncs, and the disk space that they need. */
 
-import { KiB, MiB } from './units.js';
+import { KiB, MiB } from './units.ts';
 
 /** The size of one segment file of the log (D16, D19). */
 export const DEFAULT_SEGMENT_BYTES = 8 * MiB;

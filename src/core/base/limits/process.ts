@@ -1,6 +1,6 @@
 /** How a process starts and stops, and the limits on its open files and its own log. */
 
-import { MiB } from './units.js';
+import { MiB } from './units.ts';
 
 export const DEFAULT_START_TIMEOUT_MS = 30_000;
 /** A snapshot of several GiB can take this long on a busy machine. */

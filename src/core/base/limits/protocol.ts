@@ -1,6 +1,6 @@
 /** The timing of the consensus protocol, and the bounds on what it buffers and sends. */
 
-import { KiB, MiB } from './units.js';
+import { KiB, MiB } from './units.ts';
 
 /** The default duration of one protocol tick on a server. The protocol itself only counts ticks. */
 export const TICK_MS = 10;

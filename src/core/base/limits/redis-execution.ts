@@ -1,6 +1,6 @@
 /** The work, memory and history that a node spends on Redis commands and scripts. */
 
-import { KiB, MiB } from './units.js';
+import { KiB, MiB } from './units.ts';
 
 /**
  * The work that one Redis command, script or EXEC may do without making progress unless `work_limit`

@@ -1,6 +1,6 @@
 /** The limits that a Redis gateway puts on its connections and on its own memory. */
 
-import { KiB, MiB } from './units.js';
+import { KiB, MiB } from './units.ts';
 
 /**
  * The limits on one Redis command or transaction. The bytes are those of all arguments: four of the

@@ -1,6 +1,6 @@
 /** How many requests may wait in a node or a client, and for how long. */
 
-import { MiB } from './units.js';
+import { MiB } from './units.ts';
 
 export const DEFAULT_COMMAND_TIMEOUT_MS = 5_000;
 /** A command that sends many requests retries each for this long, unless it has `--timeout`. */

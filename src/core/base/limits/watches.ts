@@ -1,7 +1,7 @@
 /** The limits on watches and lock waiters, and on the history of changes that serves them. */
 
-import { DEFAULT_ELECTION_TICK_TIMEOUT } from './protocol.js';
-import { KiB, MiB } from './units.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT } from './protocol.ts';
+import { KiB, MiB } from './units.ts';
 
 /** Watches and lock waiters on one node. They do not count as requests in flight (W4). */
 export const MAX_LONG_POLLS = 65_536;

@@ -8,34 +8,34 @@
 import { existsSync } from 'node:fs';
 import * as z from 'zod/mini';
 
-import { advice, omnikv, stopNodes as stopAdvice } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { parseJson } from '../../base/json.js';
-import { DEFAULT_START_TIMEOUT_MS, DEV_KEEP_FOR_UNDO_BYTES } from '../../base/limits.js';
-import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { PROCESS } from '../../io/config/run-file.js';
-import { machine } from '../../io/platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { requireOwner } from '../../io/platform/node/ownership.js';
-import type { HeldGuard } from '../../io/platform/ports/index.js';
-import type { ProcessIdentity } from '../../io/platform/ports/processes.js';
+import { advice, omnikv, stopNodes as stopAdvice } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { parseJson } from '../../base/json.ts';
+import { DEFAULT_START_TIMEOUT_MS, DEV_KEEP_FOR_UNDO_BYTES } from '../../base/limits.ts';
+import { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { PROCESS } from '../../io/config/run-file.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { requireOwner } from '../../io/platform/node/ownership.ts';
+import type { HeldGuard } from '../../io/platform/ports/index.ts';
+import type { ProcessIdentity } from '../../io/platform/ports/processes.ts';
 import {
   ensureDirectory,
   readIfThere,
   writeFileAtomically,
-} from '../../management/cluster/directory/cluster-files.js';
-import { holdsCluster } from '../../management/cluster/directory/find-cluster.js';
-import { discardCluster } from '../../management/cluster/discard-cluster.js';
+} from '../../management/cluster/directory/cluster-files.ts';
+import { holdsCluster } from '../../management/cluster/directory/find-cluster.ts';
+import { discardCluster } from '../../management/cluster/discard-cluster.ts';
 import {
   findCluster,
   findGateway,
   stopNodes,
   type Cluster,
-} from '../../management/cluster/index.js';
-import { findRemains, initCluster } from '../../management/cluster/init-cluster.js';
-import { inspectNodes, waitUntilGone } from '../../management/cluster/processes/node-process.js';
-import { spawnReaper, type Reaper } from '../testing/spawn-reaper.js';
-import { makeTestDirectory, TEST_SEGMENT_BYTES } from '../testing/test-directory.js';
+} from '../../management/cluster/index.ts';
+import { findRemains, initCluster } from '../../management/cluster/init-cluster.ts';
+import { inspectNodes, waitUntilGone } from '../../management/cluster/processes/node-process.ts';
+import { spawnReaper, type Reaper } from '../testing/spawn-reaper.ts';
+import { makeTestDirectory, TEST_SEGMENT_BYTES } from '../testing/test-directory.ts';
 
 /** The smallest cluster that survives the loss of a node. */
 export const CHAOS_NODES = 3;

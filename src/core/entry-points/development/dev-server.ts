@@ -7,15 +7,15 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { LoopbackPort, requireNoListener } from '../../io/transport/port/loopback-port.js';
-import { ensureDirectory, writing } from '../../management/cluster/directory/cluster-files.js';
-import type { Cluster } from '../../management/cluster/index.js';
-import { launchNodes, type LaunchedNode } from '../../management/cluster/processes/launch-nodes.js';
-import { awaitReadiness } from '../../management/cluster/processes/readiness.js';
-import type { runGateway } from '../../services/redis-gateway/index.js';
-import { withDirectory, type DirectoryOptions } from './dev-directory.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { LoopbackPort, requireNoListener } from '../../io/transport/port/loopback-port.ts';
+import { ensureDirectory, writing } from '../../management/cluster/directory/cluster-files.ts';
+import type { Cluster } from '../../management/cluster/index.ts';
+import { launchNodes, type LaunchedNode } from '../../management/cluster/processes/launch-nodes.ts';
+import { awaitReadiness } from '../../management/cluster/processes/readiness.ts';
+import type { runGateway } from '../../services/redis-gateway/index.ts';
+import { withDirectory, type DirectoryOptions } from './dev-directory.ts';
 
 /**
  * No other host can reach these nodes, and local commands create no user beside a port without a
@@ -61,7 +61,7 @@ export async function withDevServer(options: DevOptions, use: Use): Promise<void
     writing(layout.unusedFile, () => writeFileSync(layout.unusedFile, '', { mode: 0o600 }));
     const nodes = await launchNodes(cluster, { pids, purpose: 'start', channel: 'ipc' });
     // The gateway's code loads while the nodes start.
-    const gateway = await import('../../services/redis-gateway/index.js');
+    const gateway = await import('../../services/redis-gateway/index.ts');
     await awaitReadiness(cluster, nodes, { goal: 'leader', timeoutMs, signal });
     await serve(gateway.runGateway, cluster, { ...options, loopback }, async (server) => {
       if (options.reportsExits) reportExits(server, nodes, options.onWarning);

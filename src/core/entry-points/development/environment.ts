@@ -1,7 +1,7 @@
 /** Keeps `omnikv dev` and its command away from the clusters that the user's shell knows. */
 
-import { DEFAULT_REDIS_PORT } from '../../io/config/redis-config.js';
-import type { DevServer } from './dev-server.js';
+import { DEFAULT_REDIS_PORT } from '../../io/config/redis-config.ts';
+import type { DevServer } from './dev-server.ts';
 
 /** These name or unlock a cluster, for omnikv, for redis-cli, or by the convention of frameworks. */
 const INHERITED = [

@@ -16,14 +16,14 @@ import {
   reasonOf,
   UnknownOutcomeError,
   type ErrorId,
-} from '../../base/errors.js';
-import { Fifo } from '../../base/fifo.js';
-import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_LEADERLESS_TIMEOUTS } from '../../base/limits.js';
-import { ballotsEqual, type LogIndex } from '../../logic/omnipaxos/model/ballot.js';
-import { mistake } from './argument-checks.js';
-import type { Attempt, ForwardQueue } from './forwarding.js';
-import { continues, type LogLineage, type RunLeadership } from './log-lineage.js';
-import type { ServerContext } from './named/server-context.js';
+} from '../../base/errors.ts';
+import { Fifo } from '../../base/fifo.ts';
+import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_LEADERLESS_TIMEOUTS } from '../../base/limits.ts';
+import { ballotsEqual, type LogIndex } from '../../logic/omnipaxos/model/ballot.ts';
+import { mistake } from './argument-checks.ts';
+import type { Attempt, ForwardQueue } from './forwarding.ts';
+import { continues, type LogLineage, type RunLeadership } from './log-lineage.ts';
+import type { ServerContext } from './named/server-context.ts';
 
 interface Call<T> {
   readonly entry: T;

@@ -5,11 +5,11 @@
  * add a field when they decode. A difference that a codec could cause is therefore no proof of a fork.
  */
 
-import { isObject } from '../../base/json.js';
-import { areEntriesEqual } from '../../logic/omnipaxos/model/entry-equality.js';
-import type { EntryComparison } from '../../logic/omnipaxos/model/options.js';
-import type { Copy } from './copy-message.js';
-import { entryDigest } from './named/entry-digest.js';
+import { isObject } from '../../base/json.ts';
+import { areEntriesEqual } from '../../logic/omnipaxos/model/entry-equality.ts';
+import type { EntryComparison } from '../../logic/omnipaxos/model/options.ts';
+import type { Copy } from './copy-message.ts';
+import { entryDigest } from './named/entry-digest.ts';
 
 /** `isEqual` is the program's own equality, if it has one. `copyEntry` applies the storage's codec. */
 export function entryComparison<T>(

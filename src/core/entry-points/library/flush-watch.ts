@@ -5,9 +5,9 @@
  * and failure at its next input, so messages wait for the disk exactly as with an explicit flush.
  */
 
-import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
-import { PersistentStorage } from '../../io/storage/persistent-storage.js';
-import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.ts';
+import { PersistentStorage } from '../../io/storage/persistent-storage.ts';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.ts';
 
 /** A program that flushes once in each pass of its loop never lets a write see a second tick. */
 const FLUSH_TICKS = 2;

@@ -8,19 +8,19 @@
  * The entries of `appendNotify` also name a ballot, and the receipt says where they are in its log (Z25).
  */
 
-import { errorIdOf } from '../../base/errors.js';
-import { Fifo } from '../../base/fifo.js';
-import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_CHUNK_BYTES } from '../../base/limits.js';
+import { errorIdOf } from '../../base/errors.ts';
+import { Fifo } from '../../base/fifo.ts';
+import { MAX_BUFFERED_PROPOSAL_BYTES, MAX_CHUNK_BYTES } from '../../base/limits.ts';
 import {
   ballotsEqual,
   compareBallots,
   type Ballot,
   type LogIndex,
   type Pid,
-} from '../../logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
-import type { Forwarder } from '../../logic/omnipaxos/model/options.js';
-import { copyLeadership, type RunLeadership } from './log-lineage.js';
+} from '../../logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
+import type { Forwarder } from '../../logic/omnipaxos/model/options.ts';
+import { copyLeadership, type RunLeadership } from './log-lineage.ts';
 import {
   acceptingBallot,
   headerOf,
@@ -28,8 +28,8 @@ import {
   type Header,
   type Place,
   type Receipt,
-} from './message-header.js';
-import type { ServerContext } from './named/server-context.js';
+} from './message-header.ts';
+import type { ServerContext } from './named/server-context.ts';
 
 /** One try to append an entry of `appendNotify` in one ballot. The queue records what becomes of it. */
 export interface Attempt {

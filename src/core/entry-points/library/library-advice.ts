@@ -1,6 +1,6 @@
 /** Replaces advice for the operator of a cluster, whose commands fail for a program that has only a log. */
 
-import { adviceOf, OmnikvError, replaceAdvice, type ErrorId } from '../../base/errors.js';
+import { adviceOf, OmnikvError, replaceAdvice, type ErrorId } from '../../base/errors.ts';
 
 const REPLACE =
   'start a server with isJoining and a pid above all earlier ones, and replace this one with reconfigure.';

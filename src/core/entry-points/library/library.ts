@@ -3,10 +3,10 @@
  * itself depends only on ports, so that tests and the simulator can supply their own.
  */
 
-import { machine } from '../../io/platform/machine.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import { nodeRandom } from '../../io/platform/node/node-random.js';
-import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import { nodeRandom } from '../../io/platform/node/node-random.ts';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.ts';
 import {
   LogOptions,
   PersistentStorage as PortableStorage,
@@ -14,9 +14,9 @@ import {
   type PersistentStorageOptions,
   type PersistentStorageSettings,
   type StoragePorts,
-} from '../../io/storage/index.js';
-import { rejectUnknownSettings } from '../../io/storage/format/persistent-storage-config.js';
-import { adviseProgram, throwAdvised } from './library-advice.js';
+} from '../../io/storage/index.ts';
+import { rejectUnknownSettings } from '../../io/storage/format/persistent-storage-config.ts';
+import { adviseProgram, throwAdvised } from './library-advice.ts';
 
 const sharedPorts: StoragePorts = {
   fileSystem: nodeFileSystem,

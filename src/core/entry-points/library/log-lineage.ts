@@ -10,9 +10,9 @@ import {
   type Ballot,
   type LogIndex,
   type Pid,
-} from '../../logic/omnipaxos/model/ballot.js';
-import type { LogWatcher } from '../../logic/omnipaxos/model/options.js';
-import type { Leadership } from './message-header.js';
+} from '../../logic/omnipaxos/model/ballot.ts';
+import type { LogWatcher } from '../../logic/omnipaxos/model/options.ts';
+import type { Leadership } from './message-header.ts';
 
 /** A leadership, with the run of its leader unless that is this server. */
 export interface RunLeadership extends Leadership {

@@ -3,9 +3,9 @@
  * have none, so they cost nothing more.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { Configuration } from '../../base/membership.js';
-import type { Ballot, LogIndex } from '../../logic/omnipaxos/model/ballot.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { Configuration } from '../../base/membership.ts';
+import type { Ballot, LogIndex } from '../../logic/omnipaxos/model/ballot.ts';
 import {
   count,
   flag,
@@ -14,9 +14,9 @@ import {
   optional,
   satisfying,
   type Check,
-} from '../../logic/omnipaxos/model/message-check.js';
-import type { LogSummary } from '../../logic/omnipaxos/model/messages.js';
-import { configurationCheck, type ClusterMessage } from './named/control-messages.js';
+} from '../../logic/omnipaxos/model/message-check.ts';
+import type { LogSummary } from '../../logic/omnipaxos/model/messages.ts';
+import { configurationCheck, type ClusterMessage } from './named/control-messages.ts';
 
 export interface Header {
   /** A random number that identifies the sender from its start until it exits. */

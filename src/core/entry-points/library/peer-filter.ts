@@ -1,13 +1,13 @@
 /** Writes the headers of messages, and keeps the messages of strangers from a server (Z19, Z20). */
 
-import { OmnikvError } from '../../base/errors.js';
-import { nodeRandom } from '../../io/platform/node/node-random.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import { headerOf, isFrequent, type Header } from './message-header.js';
-import type { ClusterMessage } from './named/control-messages.js';
-import { ignoringWarning, memberDifference } from './named/handshake.js';
-import type { ServerContext } from './named/server-context.js';
-import type { LossAdvice } from './rescue.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { nodeRandom } from '../../io/platform/node/node-random.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import { headerOf, isFrequent, type Header } from './message-header.ts';
+import type { ClusterMessage } from './named/control-messages.ts';
+import { ignoringWarning, memberDifference } from './named/handshake.ts';
+import type { ServerContext } from './named/server-context.ts';
+import type { LossAdvice } from './rescue.ts';
 
 /** The kinds of message after which a server may no longer be blank. */
 const FILLING: ReadonlySet<string> = new Set([

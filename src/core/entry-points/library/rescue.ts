@@ -6,18 +6,18 @@
  * is created again. It does nothing on any other server either, so an emptied one still never votes.
  */
 
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { isObject } from '../../base/json.js';
-import { rejectUnknownOptions } from '../../base/unknown-options.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import { isPid } from '../../logic/omnipaxos/model/message-check.js';
-import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
-import { isSameSet } from '../../logic/omnipaxos/narrowing.js';
-import { isBlank } from '../../logic/omnipaxos/roles/founding.js';
-import { mistake } from './argument-checks.js';
-import { headerOf, type Header } from './message-header.js';
-import type { ClusterMessage } from './named/control-messages.js';
-import type { ServerContext } from './named/server-context.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { isObject } from '../../base/json.ts';
+import { rejectUnknownOptions } from '../../base/unknown-options.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import { isPid } from '../../logic/omnipaxos/model/message-check.ts';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.ts';
+import { isSameSet } from '../../logic/omnipaxos/narrowing.ts';
+import { isBlank } from '../../logic/omnipaxos/roles/founding.ts';
+import { mistake } from './argument-checks.ts';
+import { headerOf, type Header } from './message-header.ts';
+import type { ClusterMessage } from './named/control-messages.ts';
+import type { ServerContext } from './named/server-context.ts';
 
 /** Lets the servers that still have their storage go on without a quorum, as the only members. */
 export interface RescueOptions {

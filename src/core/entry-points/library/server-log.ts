@@ -1,14 +1,14 @@
 /** The diagnostic log of a server of the library. It never holds the contents of an entry (Z8). */
 
-import { reasonOf } from '../../base/errors.js';
-import { findLoggerFile } from '../../io/config/logger-file.js';
-import { appendingLogger } from '../../io/platform/node/file-logger.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
-import type { ProtocolObserver } from '../../logic/omnipaxos/omnipaxos.js';
-import { ProtocolLog } from '../../runtime/replica/protocol-log.js';
+import { reasonOf } from '../../base/errors.ts';
+import { findLoggerFile } from '../../io/config/logger-file.ts';
+import { appendingLogger } from '../../io/platform/node/file-logger.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import { formatBallot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { ProtocolObserver } from '../../logic/omnipaxos/omnipaxos.ts';
+import { ProtocolLog } from '../../runtime/replica/protocol-log.ts';
 
 interface LogSettings {
   readonly pid: number;

@@ -3,14 +3,14 @@
  * entry would stay in the old configuration, whose members could then elect a second leader.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { differenceOf } from '../../base/membership.js';
-import { jsonCodec, type EntryCodec } from '../../io/storage/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { differenceOf } from '../../base/membership.ts';
+import { jsonCodec, type EntryCodec } from '../../io/storage/index.ts';
 import {
   plainStopSigns,
   type StopSign,
   type StopSigns,
-} from '../../logic/omnipaxos/model/stop-sign.js';
+} from '../../logic/omnipaxos/model/stop-sign.ts';
 
 const PLAIN = plainStopSigns<unknown>();
 

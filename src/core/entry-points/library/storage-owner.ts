@@ -1,8 +1,8 @@
 /** Keeps two servers from writing to one storage object, whose state each of them caches. */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { OmniPaxos } from '../../logic/omnipaxos/omnipaxos.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import type { OmniPaxos } from '../../logic/omnipaxos/omnipaxos.ts';
 
 interface Owner {
   readonly pid: Pid;

@@ -9,12 +9,12 @@
  * the whole body as one string, which a program's own replacer and reviver leave alone.
  */
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { isObject } from '../../base/json.js';
-import { isPlainData } from '../../io/storage/format/copy-value.js';
-import { classOf, decodeData, encodeData } from '../../logic/machine/data-codec.js';
-import type { Message, MessageBody } from '../../logic/omnipaxos/model/messages.js';
-import { mistake } from './argument-checks.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { isObject } from '../../base/json.ts';
+import { isPlainData } from '../../io/storage/format/copy-value.ts';
+import { classOf, decodeData, encodeData } from '../../logic/machine/data-codec.ts';
+import type { Message, MessageBody } from '../../logic/omnipaxos/model/messages.ts';
+import { mistake } from './argument-checks.ts';
 
 /**
  * Null for plain JSON data, and otherwise the entry as text. Only the program's own replacer or codec can

@@ -3,8 +3,8 @@
  * them with calls of `TestCluster`.
  */
 
-import { actionsOf, renderAll } from '../../base/advice/index.js';
-import { adviceOf, OmnikvError, type ErrorId } from '../../base/errors.js';
+import { actionsOf, renderAll } from '../../base/advice/index.ts';
+import { adviceOf, OmnikvError, type ErrorId } from '../../base/errors.ts';
 
 const NODES = "Nodes are named as on the command line: '2', '1,3', 'leader', 'followers', 'all'";
 const QUORUM = 'await cluster.recover(), .resume() or .heal(): a majority must reach one another';

@@ -6,7 +6,7 @@
  * and for all other code, the globals behave as usual.
  */
 
-import type { Prng } from '../../tools/simulator/index.js';
+import type { Prng } from '../../tools/simulator/index.ts';
 
 type Callable = (...items: unknown[]) => unknown;
 

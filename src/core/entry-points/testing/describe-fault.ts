@@ -2,9 +2,9 @@
 
 import { inspect } from 'node:util';
 
-import { decodeData } from '../../logic/machine/data-codec.js';
-import type { MachineFault } from '../../tools/simulator/invariants/release-check.js';
-import { SimulationError } from './simulation-error.js';
+import { decodeData } from '../../logic/machine/data-codec.ts';
+import type { MachineFault } from '../../tools/simulator/invariants/release-check.ts';
+import { SimulationError } from './simulation-error.ts';
 
 const MAX_SHOWN_LENGTH = 400;
 

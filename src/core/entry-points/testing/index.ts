@@ -5,24 +5,24 @@
  * The API uses only plain functions and promises, so it works with any test runner.
  */
 
-import { requireNode } from '../../io/platform/node/node-version.js';
+import { requireNode } from '../../io/platform/node/node-version.ts';
 
 export {
   simulate,
   type SeededRandom,
   type SimulateOptions,
   type SimulationSummary,
-} from './simulate-machine.js';
-export { SimulationError, type SimulationFinding } from './simulation-error.js';
-export { startCluster, type StartClusterOptions } from './start-cluster.js';
-export type { StorageContractOptions } from './storage/checked-storage.js';
-export { storageContract, type StorageTest } from './storage/storage-contract.js';
+} from './simulate-machine.ts';
+export { SimulationError, type SimulationFinding } from './simulation-error.ts';
+export { startCluster, type StartClusterOptions } from './start-cluster.ts';
+export type { StorageContractOptions } from './storage/checked-storage.ts';
+export { storageContract, type StorageTest } from './storage/storage-contract.ts';
 export type {
   ChaosOptions,
   FaultOptions,
   SlowDiskOptions,
   TestCluster,
   WaitTarget,
-} from './test-cluster.js';
+} from './test-cluster.ts';
 
 requireNode();

@@ -3,15 +3,15 @@
  * suggestions for the author of a test, or undefined if the check passes.
  */
 
-import { assert } from '../../base/assert.js';
+import { assert } from '../../base/assert.ts';
 import {
   checkHistory,
   formatHistoryEntry,
   parseHistory,
   type CheckLimits,
-} from '../../tools/checker/index.js';
-import type { VerifyReport } from '../../management/admin/index.js';
-import { OmnikvError } from '../../base/errors.js';
+} from '../../tools/checker/index.ts';
+import type { VerifyReport } from '../../management/admin/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 /** Returns undefined if all nodes are running and hold the same state. */
 export function judgeStates(report: VerifyReport): OmnikvError | undefined {

@@ -4,9 +4,9 @@
  * run. With a cluster's id as the second argument, it kills only that cluster, and keeps the files.
  */
 
-import { holdsCluster } from '../../management/cluster/directory/find-cluster.js';
-import { discardCluster } from '../../management/cluster/discard-cluster.js';
-import { isTestDirectory } from './test-directory.js';
+import { holdsCluster } from '../../management/cluster/directory/find-cluster.ts';
+import { discardCluster } from '../../management/cluster/discard-cluster.ts';
+import { isTestDirectory } from './test-directory.ts';
 
 const [, , directory = '', keptId = ''] = process.argv;
 if (keptId === '' && isTestDirectory(directory)) await discardCluster(directory);

@@ -6,11 +6,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { nameOf } from '../../runtime/client/kv/call-check.js';
-import type { Kv } from '../api/index.js';
-import { KvHandle } from '../../runtime/client/kv/kv-handle.js';
-import { startRecording } from '../../tools/checker/recording.js';
-import type { Client } from '../../runtime/client/index.js';
+import { nameOf } from '../../runtime/client/kv/call-check.ts';
+import type { Kv } from '../api/index.ts';
+import { KvHandle } from '../../runtime/client/kv/kv-handle.ts';
+import { startRecording } from '../../tools/checker/recording.ts';
+import type { Client } from '../../runtime/client/index.ts';
 import {
   CHAOS_KINDS,
   connectToCluster,
@@ -26,7 +26,7 @@ import {
   runChaos,
   type Cluster,
   type LocalCluster,
-} from '../../management/cluster/index.js';
+} from '../../management/cluster/index.ts';
 import {
   breakDisks,
   breakLinks,
@@ -42,21 +42,21 @@ import {
   resolveSelectors,
   verifyCluster,
   waitFor,
-} from '../../management/admin/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../../base/limits.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import { randomOf } from '../../tools/simulator/base/seed.js';
-import { withTestSuggestions, refuse } from './advice.js';
-import { judgeHistory, judgeStates } from './judge.js';
-import type { Reaper } from './spawn-reaper.js';
+} from '../../management/admin/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../../base/limits.ts';
+import { nowMs, sleep } from '../../io/platform/node/real-time.ts';
+import { randomOf } from '../../tools/simulator/base/seed.ts';
+import { withTestSuggestions, refuse } from './advice.ts';
+import { judgeHistory, judgeStates } from './judge.ts';
+import type { Reaper } from './spawn-reaper.ts';
 import type {
   ChaosOptions,
   FaultOptions,
   SlowDiskOptions,
   TestCluster,
   WaitTarget,
-} from './test-cluster.js';
+} from './test-cluster.ts';
 
 export interface TestClusterParts {
   readonly cluster: Cluster;

@@ -2,23 +2,23 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { nameOf } from '../../runtime/client/kv/call-check.js';
-import { wrongCall } from '../../runtime/client/kv/program-error.js';
-import { encodeCommand } from '../../runtime/embedded/calls.js';
-import { OmnikvError } from '../../base/errors.js';
-import { EFFECTS_LEVEL } from '../../logic/kv/model/format-constants.js';
-import { checkMachineData } from '../../logic/kv/operations/machine.js';
-import { isThenable } from '../../logic/machine/machine-state.js';
-import { defineMachine, type AnyMachine, type Machine } from '../../logic/machine/machine.js';
+import { nameOf } from '../../runtime/client/kv/call-check.ts';
+import { wrongCall } from '../../runtime/client/kv/program-error.ts';
+import { encodeCommand } from '../../runtime/embedded/calls.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { EFFECTS_LEVEL } from '../../logic/kv/model/format-constants.ts';
+import { checkMachineData } from '../../logic/kv/operations/machine.ts';
+import { isThenable } from '../../logic/machine/machine-state.ts';
+import { defineMachine, type AnyMachine, type Machine } from '../../logic/machine/machine.ts';
 import {
   Prng,
   simulate as simulateSeed,
   type SimulationReport,
-} from '../../tools/simulator/index.js';
-import { ReleaseCheck } from '../../tools/simulator/invariants/release-check.js';
-import { AmbientSources } from './ambient-sources.js';
-import { errorOfFault } from './describe-fault.js';
-import { SimulationError } from './simulation-error.js';
+} from '../../tools/simulator/index.ts';
+import { ReleaseCheck } from '../../tools/simulator/invariants/release-check.ts';
+import { AmbientSources } from './ambient-sources.ts';
+import { errorOfFault } from './describe-fault.ts';
+import { SimulationError } from './simulation-error.ts';
 
 /** Random choices that depend only on the seed. */
 export interface SeededRandom {

@@ -1,6 +1,6 @@
 /** The error with which `simulate` rejects. */
 
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.ts';
 
 /** Where a simulation failed, and what the replicas held. */
 export interface SimulationFinding {

@@ -10,9 +10,9 @@
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 
-import { spawn } from '../../io/platform/node/without-execa.js';
-import { deferredProgram, EXEC_PROGRAM } from '../../io/platform/programs/own-programs.js';
-import { systemError } from '../../base/system-error.js';
+import { spawn } from '../../io/platform/node/without-execa.ts';
+import { deferredProgram, EXEC_PROGRAM } from '../../io/platform/programs/own-programs.ts';
+import { systemError } from '../../base/system-error.ts';
 
 const INHERITED = /^(?:PATH|LD_LIBRARY_PATH|OMNIKV_.*)$/;
 const SCRIPT = `read -r line && exit

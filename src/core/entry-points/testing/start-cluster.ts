@@ -16,14 +16,14 @@ import {
   startNodes,
   type Cluster,
   type Placement,
-} from '../../management/cluster/index.js';
-import { MAX_INIT_NODES } from '../../base/limits.js';
-import { ALLOWED_ZONE, isZoneName } from '../../base/zones.js';
-import { withTestSuggestions, refuse } from './advice.js';
-import { RunningTestCluster } from './running-test-cluster.js';
-import { spawnReaper, type Reaper } from './spawn-reaper.js';
-import type { TestCluster } from './test-cluster.js';
-import { makeTestDirectory, TEST_SEGMENT_BYTES } from './test-directory.js';
+} from '../../management/cluster/index.ts';
+import { MAX_INIT_NODES } from '../../base/limits.ts';
+import { ALLOWED_ZONE, isZoneName } from '../../base/zones.ts';
+import { withTestSuggestions, refuse } from './advice.ts';
+import { RunningTestCluster } from './running-test-cluster.ts';
+import { spawnReaper, type Reaper } from './spawn-reaper.ts';
+import type { TestCluster } from './test-cluster.ts';
+import { makeTestDirectory, TEST_SEGMENT_BYTES } from './test-directory.ts';
 
 /** The options of `startCluster`. */
 export interface StartClusterOptions {

@@ -3,7 +3,7 @@
  * program's compiler need not read it.
  */
 
-import type { Kv } from '../api/index.js';
+import type { Kv } from '../api/index.ts';
 
 /** How long a fault lasts. */
 export interface FaultOptions {

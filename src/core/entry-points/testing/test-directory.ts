@@ -9,7 +9,7 @@ import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
-import { systemError } from '../../base/system-error.js';
+import { systemError } from '../../base/system-error.ts';
 
 const PREFIX = 'omnikv-testing-';
 

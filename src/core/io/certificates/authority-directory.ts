@@ -13,13 +13,13 @@
 
 import { dirname, join } from 'node:path';
 
-import { assertRule } from '../../base/assert.js';
-import { hasCode } from '../../base/errors.js';
-import { presentedIn, trustedIn, type Phase } from '../../logic/kv/model/authority.js';
-import type { ClusterLayout } from '../config/cluster-layout.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import { replaceFile } from '../platform/replace-file.js';
-import { pemBlocks, unusable } from './credentials.js';
+import { assertRule } from '../../base/assert.ts';
+import { hasCode } from '../../base/errors.ts';
+import { presentedIn, trustedIn, type Phase } from '../../logic/kv/model/authority.ts';
+import type { ClusterLayout } from '../config/cluster-layout.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import { replaceFile } from '../platform/replace-file.ts';
+import { pemBlocks, unusable } from './credentials.ts';
 
 const PHASE_FILE = 'phase.json';
 /** IDX is the index of the phase in which the key was proposed, or 0 if it is a copy. */

@@ -8,8 +8,8 @@ import {
   type KeyObject,
 } from 'node:crypto';
 
-import type { PublicAuthority } from '../../logic/kv/model/authority.js';
-import { decode, pemBlocks } from './credentials.js';
+import type { PublicAuthority } from '../../logic/kv/model/authority.ts';
+import { decode, pemBlocks } from './credentials.ts';
 
 /** The SHA-256 of the public key, in hex. `pem` is a public key, a private key or a certificate. */
 export function keyIdOf(pem: string): string {

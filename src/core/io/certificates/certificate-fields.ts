@@ -1,6 +1,6 @@
 /** How an identity is stored in the fields of an X.509 certificate. */
 
-import { parseIdentityUri, type Identity } from '../../base/identity.js';
+import { parseIdentityUri, type Identity } from '../../base/identity.ts';
 
 /**
  * A serial number is 16 bytes: the tag "OK", 6 random bytes, and the index of the log entry that

@@ -6,9 +6,9 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import type { Credentials } from '../../base/identity.js';
-import { identityOfCertificate } from './certificate-fields.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { Credentials } from '../../base/identity.ts';
+import { identityOfCertificate } from './certificate-fields.ts';
 
 const MAX_PEM_FILE_BYTES = 64 * 1024;
 const PEM_BLOCK = /-----BEGIN ([A-Z ]+)-----[^-]*-----END \1-----/g;

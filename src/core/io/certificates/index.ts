@@ -5,7 +5,7 @@ export {
   isRotationFile,
   readText,
   replaceText,
-} from './authority-directory.js';
+} from './authority-directory.ts';
 export {
   describeAuthority,
   describeCertificates,
@@ -13,7 +13,7 @@ export {
   isOwnAuthority,
   issuerOf,
   keyIdOf,
-} from './authority-names.js';
+} from './authority-names.ts';
 export {
   createKeyFile,
   ensureAuthority,
@@ -22,33 +22,33 @@ export {
   parseAuthority,
   readAuthority,
   readNodeCredentials,
-} from './credential-files.js';
+} from './credential-files.ts';
 export {
   holdsOtherAuthority,
   prepareAuthorityCopy,
   readSavedAuthority,
   saveAuthority,
-} from './saved-authority.js';
-export { parseCredentials, readCredentials } from './credentials.js';
-export type { InvitationToken } from './invitation.js';
+} from './saved-authority.ts';
+export { parseCredentials, readCredentials } from './credentials.ts';
+export type { InvitationToken } from './invitation.ts';
 export {
   formatInvitation,
   idOfPskName,
   invitationKey,
   parseInvitation,
   pskNameOf,
-} from './invitation.js';
-export { messageCodec, optionalMessageCodec, type MessageCodec } from './message-codec.js';
-export type { RedeemRequest, Welcome } from './redemption.js';
-export { redeemRequestCodec, welcomeCodec } from './redemption.js';
-export type { RenewalAnswer } from './renewal.js';
+} from './invitation.ts';
+export { messageCodec, optionalMessageCodec, type MessageCodec } from './message-codec.ts';
+export type { RedeemRequest, Welcome } from './redemption.ts';
+export { redeemRequestCodec, welcomeCodec } from './redemption.ts';
+export type { RenewalAnswer } from './renewal.ts';
 export {
   renewalAnswerCodec,
   renewalRequestCodec,
   renewedFile,
   successorRequestCodec,
-} from './renewal.js';
-export type { Authority, CertificateRequest, KeyPair } from './issue.js';
+} from './renewal.ts';
+export type { Authority, CertificateRequest, KeyPair } from './issue.ts';
 export {
   createAuthority,
   createKey,
@@ -59,6 +59,6 @@ export {
   issueCertificate,
   issueCertificates,
   publicKeyOf,
-} from './issue.js';
-export type { CertificateFiles, ServerCertificate } from './server-certificate.js';
-export { expiryOf, issueServerCertificate, readServerCertificate } from './server-certificate.js';
+} from './issue.ts';
+export type { CertificateFiles, ServerCertificate } from './server-certificate.ts';
+export { expiryOf, issueServerCertificate, readServerCertificate } from './server-certificate.ts';

@@ -8,10 +8,10 @@
 
 import { createPrivateKey, hkdfSync } from 'node:crypto';
 
-import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import { INVITATION_ID_BYTES } from '../../logic/kv/model/access.js';
-import type { Authority } from './issue.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { INVITATION_ID_BYTES } from '../../logic/kv/model/access.ts';
+import type { Authority } from './issue.ts';
 
 export interface InvitationToken {
   /** The nodes that the invited host tries, in order. */

@@ -7,19 +7,19 @@
 
 import { createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
 
-import { execFile } from '../platform/node/without-execa.js';
-import { assert } from '../../base/assert.js';
-import { OmnikvError } from '../../base/errors.js';
+import { execFile } from '../platform/node/without-execa.ts';
+import { assert } from '../../base/assert.ts';
+import { OmnikvError } from '../../base/errors.ts';
 import {
   describeIdentity,
   identityUri,
   parseIdentityUri,
   type Identity,
-} from '../../base/identity.js';
-import { findProgram, type OwnProgram } from '../platform/programs/own-programs.js';
-import { systemError } from '../../base/system-error.js';
-import { formatSerialNumber } from './certificate-fields.js';
-import type { CertificateOrder, SigningOrder } from './signing-order.js';
+} from '../../base/identity.ts';
+import { findProgram, type OwnProgram } from '../platform/programs/own-programs.ts';
+import { systemError } from '../../base/system-error.ts';
+import { formatSerialNumber } from './certificate-fields.ts';
+import type { CertificateOrder, SigningOrder } from './signing-order.ts';
 
 const CURVE = 'prime256v1';
 const ISSUER_TIMEOUT_MS = 60_000;

@@ -12,8 +12,8 @@ import * as x509 from '@peculiar/x509';
 import { createPrivateKey } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 
-import { reasonOf } from '../../base/errors.js';
-import type { CertificateOrder, SigningOrder } from './signing-order.js';
+import { reasonOf } from '../../base/errors.ts';
+import type { CertificateOrder, SigningOrder } from './signing-order.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 /** A certificate is always valid, so that a wrong clock cannot stop a cluster (N13). */

@@ -1,11 +1,11 @@
 /** Encodes the messages of the services at a node's port. Each begins with its format number. */
 
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import { ByteWriter } from '../../base/codec/byte-writer.js';
-import { notKnown } from '../../base/codec/decode-failure.js';
-import { decodeAll } from '../../base/codec/decoded.js';
-import type { Field } from '../../base/codec/fields.js';
-import { OmnikvError } from '../../base/errors.js';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { notKnown } from '../../base/codec/decode-failure.ts';
+import { decodeAll } from '../../base/codec/decoded.ts';
+import type { Field } from '../../base/codec/fields.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 const FORMAT = 1;
 

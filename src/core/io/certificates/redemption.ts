@@ -3,16 +3,16 @@
  * host sends a public key, and never a private one.
  */
 
-import { optional, pid, record, text, uint } from '../../base/codec/fields.js';
-import type { Timing } from '../config/templates.js';
+import { optional, pid, record, text, uint } from '../../base/codec/fields.ts';
+import type { Timing } from '../config/templates.ts';
 import {
   addressField,
   offerField,
   ROSTER_FIELDS,
   type Offer,
   type Roster,
-} from '../../logic/kv/model/access.js';
-import { messageCodec } from './message-codec.js';
+} from '../../logic/kv/model/access.ts';
+import { messageCodec } from './message-codec.ts';
 
 export interface RedeemRequest {
   readonly publicKey: string;

@@ -4,10 +4,10 @@
  * certificate that has no other right.
  */
 
-import { bool, list, optional, record, text } from '../../base/codec/fields.js';
-import { isOwnAuthority } from './authority-names.js';
-import { parseCredentials } from './credentials.js';
-import { messageCodec } from './message-codec.js';
+import { bool, list, optional, record, text } from '../../base/codec/fields.ts';
+import { isOwnAuthority } from './authority-names.ts';
+import { parseCredentials } from './credentials.ts';
+import { messageCodec } from './message-codec.ts';
 
 export interface RenewalAnswer {
   /** A new certificate for the caller's key. Undefined if the caller needs none. */

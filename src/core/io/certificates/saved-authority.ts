@@ -3,13 +3,13 @@
 import { accessSync, constants, existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { systemError } from '../../base/system-error.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { keyIdOf } from './authority-names.js';
-import { installAuthority, parseAuthority, readAuthority } from './credential-files.js';
-import { readPemFile } from './credentials.js';
-import type { Authority } from './issue.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { systemError } from '../../base/system-error.ts';
+import { nodeFileSystem } from '../platform/node/node-file-system.ts';
+import { keyIdOf } from './authority-names.ts';
+import { installAuthority, parseAuthority, readAuthority } from './credential-files.ts';
+import { readPemFile } from './credentials.ts';
+import type { Authority } from './issue.ts';
 
 function pathsIn(directory: string) {
   return { authorityFile: join(directory, 'ca.pem'), authorityKeyFile: join(directory, 'ca.key') };

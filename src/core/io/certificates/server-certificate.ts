@@ -5,9 +5,9 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { decode, pemBlocks, readPemFile, unusable } from './credentials.js';
-import { createKey, issueHostCertificate, type Authority } from './issue.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { decode, pemBlocks, readPemFile, unusable } from './credentials.ts';
+import { createKey, issueHostCertificate, type Authority } from './issue.ts';
 
 /** In PEM, as `node:tls` takes them. `cert` may be a chain. */
 export interface ServerCertificate {

@@ -3,9 +3,9 @@
  * needs them before it has applied the log, and commands need them to reach other hosts (N12).
  */
 
-import { readTcpEndpoint } from '../../base/endpoint.js';
-import type { Roster, RosterNode } from '../../logic/kv/model/access.js';
-import type { FileSystem } from '../platform/ports/index.js';
+import { readTcpEndpoint } from '../../base/endpoint.ts';
+import type { Roster, RosterNode } from '../../logic/kv/model/access.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
 
 export interface KnownRoster extends Roster {
   /**

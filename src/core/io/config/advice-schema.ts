@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini';
 
-import { PLAIN_ACTIONS, type Advice } from '../../base/advice/index.js';
+import { PLAIN_ACTIONS, type Advice } from '../../base/advice/index.ts';
 
 const ON_NODES = [
   ...(['start', 'recover', 'stop', 'restart'] as const),

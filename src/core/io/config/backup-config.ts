@@ -5,11 +5,11 @@
 
 import * as z from 'zod/mini';
 
-import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../base/text/quantities.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import { PLAIN_VARIABLES, type Variables } from './bucket-variables.js';
-import type { ClusterLayout } from './cluster-layout.js';
-import { configError } from './config-problem.js';
+import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../base/text/quantities.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import { PLAIN_VARIABLES, type Variables } from './bucket-variables.ts';
+import type { ClusterLayout } from './cluster-layout.ts';
+import { configError } from './config-problem.ts';
 import {
   absolutePath,
   parsedText,
@@ -18,15 +18,15 @@ import {
   textWhere,
   type Settings,
   type ValueRule,
-} from './setting.js';
+} from './setting.ts';
 import {
   readSettingFlags,
   readSettingsFile,
   withSurvivingPaths,
   type SettingFlags,
-} from './settings-file.js';
-import type { BACKUP_KEYS } from './settings-keys.js';
-import { readTemplate } from './templates.js';
+} from './settings-file.ts';
+import type { BACKUP_KEYS } from './settings-keys.ts';
+import { readTemplate } from './templates.ts';
 
 export const DEFAULT_KEEP = '7d';
 const NAME = 'config/backup.toml';

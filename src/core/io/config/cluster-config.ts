@@ -5,10 +5,10 @@
  * and should start quickly. Comments and whitespace are allowed; anything else is rejected.
  */
 
-import { readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import { textOfFile } from '../../base/text/decode.js';
-import type { FileSystem } from '../platform/ports/index.js';
+import { readTcpEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { textOfFile } from '../../base/text/decode.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
 
 /** The version of the cluster directory's layout. No other version exists (D4). */
 export const CLUSTER_FORMAT = 1;

@@ -10,16 +10,16 @@
  * A file that a running process keeps rewriting must therefore have another extension.
  */
 
-import { startNodes } from '../../base/advice/index.js';
-import { unixEndpoint, type Endpoints } from '../../base/endpoint.js';
+import { startNodes } from '../../base/advice/index.ts';
+import { unixEndpoint, type Endpoints } from '../../base/endpoint.ts';
 import { join, relative, resolve } from 'node:path';
 
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import { DISK_FOLDER } from '../../base/disk-folder.js';
-import { isLinkGone, type DirectoryLinks } from '../platform/node/directory-links.js';
-import { readSocketPointer } from './socket-pointer.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_PID, MAX_SOCKET_PATH_BYTES } from '../../base/limits.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import { DISK_FOLDER } from '../../base/disk-folder.ts';
+import { isLinkGone, type DirectoryLinks } from '../platform/node/directory-links.ts';
+import { readSocketPointer } from './socket-pointer.ts';
 
 export const FOLDERS = ['config', 'data', 'logs', 'run', 'tls'] as const;
 

@@ -10,7 +10,7 @@
  * layout otherwise.
  */
 
-import { configError, shown, type ConfigProblem } from './config-problem.js';
+import { configError, shown, type ConfigProblem } from './config-problem.ts';
 import {
   CONFIG_FIELDS,
   fieldOfOption,
@@ -23,16 +23,16 @@ import {
   tablesOf,
   type ConfigField,
   type Layout,
-} from './config-fields.js';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
-import { checkProtocolOptions, checkServerOptions, type OptionProblem } from './config-schema.js';
-import { unknownKey } from './setting.js';
+} from './config-fields.ts';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
+import { checkProtocolOptions, checkServerOptions, type OptionProblem } from './config-schema.ts';
+import { unknownKey } from './setting.ts';
 import {
   readTomlDocument,
   type ReadTomlOptions,
   type TomlDocument,
   type TomlTable,
-} from './toml-document.js';
+} from './toml-document.ts';
 
 export interface ConfigFile {
   readonly options: OmniPaxosConfigOptions;

@@ -1,4 +1,4 @@
-import type { ProtocolOptions } from '../../logic/omnipaxos/model/options.js';
+import type { ProtocolOptions } from '../../logic/omnipaxos/model/options.ts';
 
 /** The options of one OmniPaxos instance. Timeouts are counted in calls of `tick`. */
 export interface OmniPaxosConfigOptions extends ProtocolOptions {

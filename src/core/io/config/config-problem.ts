@@ -3,8 +3,8 @@
  * together.
  */
 
-import type { Advice } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
+import type { Advice } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 export interface ConfigProblem {
   /** Where the problem is, such as `config/node1.toml:3` or `OmniPaxosConfig`. */

@@ -8,10 +8,10 @@
 
 import * as z from 'zod/mini';
 
-import { PROTOCOL_SETTINGS, SERVER_SETTINGS, type NodeSettings } from './config-fields.js';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
-import { readNetwork } from './network-config.js';
-import type { ValueRule } from './setting.js';
+import { PROTOCOL_SETTINGS, SERVER_SETTINGS, type NodeSettings } from './config-fields.ts';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
+import { readNetwork } from './network-config.ts';
+import type { ValueRule } from './setting.ts';
 
 export interface OptionProblem {
   /** The option and the position inside it, such as `['peers', 0]`. */

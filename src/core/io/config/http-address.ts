@@ -1,6 +1,6 @@
 /** The address at which a node serves its metrics and health checks. */
 
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError } from '../../base/errors.ts';
 
 export interface HttpAddress {
   /** An IP address, or `localhost`. */

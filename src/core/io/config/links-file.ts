@@ -8,13 +8,13 @@
 
 import * as z from 'zod/mini';
 
-import { hasCode } from '../../base/errors.js';
-import { parseJson } from '../../base/json.js';
-import { MAX_PID } from '../../base/limits.js';
-import { textOfFile } from '../../base/text/decode.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import type { NodeDiskFault } from '../../logic/wire/disk-fault.js';
-import { NO_FAULT, type DirectedFault, type LinkFault } from '../../logic/wire/link-fault.js';
+import { hasCode } from '../../base/errors.ts';
+import { parseJson } from '../../base/json.ts';
+import { MAX_PID } from '../../base/limits.ts';
+import { textOfFile } from '../../base/text/decode.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import type { NodeDiskFault } from '../../logic/wire/disk-fault.ts';
+import { NO_FAULT, type DirectedFault, type LinkFault } from '../../logic/wire/link-fault.ts';
 
 /** How many times node `from` was told to close its connection to node `to`. */
 export interface LinkReset {

@@ -7,8 +7,8 @@ import {
   readTcpEndpoint,
   tcpEndpoint,
   type TcpEndpoint,
-} from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
+} from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 export interface NetworkConfig {
   /** Where the node accepts TLS connections. */

@@ -7,18 +7,18 @@
 
 import { crc32 } from 'node:zlib';
 
-import { advice, replaceNodes } from '../../base/advice/index.js';
-import { DEFAULT_SEGMENT_BYTES, TICK_MS } from '../../base/limits.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import type { ClusterLayout } from './cluster-layout.js';
-import { readConfigFile } from './config-file.js';
-import { configError } from './config-problem.js';
-import { parseHttpAddress, type HttpAddress } from './http-address.js';
-import { parseNetwork, type NetworkConfig } from './network-config.js';
-import { OmniPaxosConfig } from './omnipaxos-config.js';
-import { findLoggerFile } from './logger-file.js';
-import { priorityIn, type PlacementFlags } from './placement.js';
-import type { TomlDocument } from './toml-document.js';
+import { advice, replaceNodes } from '../../base/advice/index.ts';
+import { DEFAULT_SEGMENT_BYTES, TICK_MS } from '../../base/limits.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import type { ClusterLayout } from './cluster-layout.ts';
+import { readConfigFile } from './config-file.ts';
+import { configError } from './config-problem.ts';
+import { parseHttpAddress, type HttpAddress } from './http-address.ts';
+import { parseNetwork, type NetworkConfig } from './network-config.ts';
+import { OmniPaxosConfig } from './omnipaxos-config.ts';
+import { findLoggerFile } from './logger-file.ts';
+import { priorityIn, type PlacementFlags } from './placement.ts';
+import type { TomlDocument } from './toml-document.ts';
 
 export interface NodeConfig {
   readonly omniPaxos: OmniPaxosConfig;

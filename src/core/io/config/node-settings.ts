@@ -1,15 +1,15 @@
 /** Lists every setting of a node under the key and table of its file, with the defaults filled in. */
 
-import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.js';
+import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.ts';
 import {
   DEFAULT_KEEP_FOR_UNDO_MS,
   DEFAULT_KEPT_LOG_BYTES,
   DEFAULT_REDIS_WORK_LIMIT,
-} from '../../base/limits.js';
-import { CONFIG_FIELDS, NESTED_TABLES, tablesOf, tablesOfField } from './config-fields.js';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.js';
-import { loadNodeConfig, type LoadNodeConfigOptions, type NodeConfig } from './node-config.js';
-import { readTomlDocument } from './toml-document.js';
+} from '../../base/limits.ts';
+import { CONFIG_FIELDS, NESTED_TABLES, tablesOf, tablesOfField } from './config-fields.ts';
+import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
+import { loadNodeConfig, type LoadNodeConfigOptions, type NodeConfig } from './node-config.ts';
+import { readTomlDocument } from './toml-document.ts';
 
 export type SettingValue =
   | string

@@ -16,19 +16,19 @@ import {
   DEFAULT_ELECTION_TICK_TIMEOUT,
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
-} from '../../base/limits.js';
-import { membershipOf, type FlexibleQuorum, type Membership } from '../../base/membership.js';
-import { OmniPaxos } from '../../logic/omnipaxos/omnipaxos.js';
-import type { EntryComparison } from '../../logic/omnipaxos/model/options.js';
-import type { StopSigns } from '../../logic/omnipaxos/model/stop-sign.js';
-import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
-import { nodeFileSystem } from '../platform/node/node-file-system.js';
-import { CONFIG_FIELDS, fieldOfOption } from './config-fields.js';
-import { readConfigFile } from './config-file.js';
-import type { OmniPaxosConfigOptions } from './config-options.js';
-import { configError, shown } from './config-problem.js';
-import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.js';
-import { nearest } from '../../base/text.js';
+} from '../../base/limits.ts';
+import { membershipOf, type FlexibleQuorum, type Membership } from '../../base/membership.ts';
+import { OmniPaxos } from '../../logic/omnipaxos/omnipaxos.ts';
+import type { EntryComparison } from '../../logic/omnipaxos/model/options.ts';
+import type { StopSigns } from '../../logic/omnipaxos/model/stop-sign.ts';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.ts';
+import { nodeFileSystem } from '../platform/node/node-file-system.ts';
+import { CONFIG_FIELDS, fieldOfOption } from './config-fields.ts';
+import { readConfigFile } from './config-file.ts';
+import type { OmniPaxosConfigOptions } from './config-options.ts';
+import { configError, shown } from './config-problem.ts';
+import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.ts';
+import { nearest } from '../../base/text.ts';
 
 /** Additional options for `OmniPaxosConfig.build`. */
 export interface BuildOptions<T> {

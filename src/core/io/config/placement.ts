@@ -1,8 +1,8 @@
 /** A node's zone and leader priority, as flags and `OMNIKV_ZONE` set them. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { DEFAULT_LEADER_ZONE_PRIORITY } from '../../base/limits.js';
-import { ALLOWED_ZONE, isZoneName } from '../../base/zones.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { DEFAULT_LEADER_ZONE_PRIORITY } from '../../base/limits.ts';
+import { ALLOWED_ZONE, isZoneName } from '../../base/zones.ts';
 
 export interface Placement {
   readonly zone?: string | undefined;

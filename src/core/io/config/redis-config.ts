@@ -2,18 +2,18 @@
 
 import * as z from 'zod/mini';
 
-import { isWildcard, readTcpEndpoint } from '../../base/endpoint.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import type { ClusterLayout } from './cluster-layout.js';
-import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.js';
-import { parsedText, pathIn, SWITCH, textWhere, whole, type Settings } from './setting.js';
+import { isWildcard, readTcpEndpoint } from '../../base/endpoint.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import type { ClusterLayout } from './cluster-layout.ts';
+import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.ts';
+import { parsedText, pathIn, SWITCH, textWhere, whole, type Settings } from './setting.ts';
 import {
   readSettingFlags,
   readSettingsFile,
   withSurvivingPaths,
   type SettingFlags,
-} from './settings-file.js';
-import type { REDIS_KEYS } from './settings-keys.js';
+} from './settings-file.ts';
+import type { REDIS_KEYS } from './settings-keys.ts';
 
 export const DEFAULT_REDIS_PORT = 6_379;
 const MAX_NAMES = 64;

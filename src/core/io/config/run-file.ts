@@ -14,11 +14,11 @@ import {
   type Advice,
   type Audience,
   type Supervision,
-} from '../../base/advice/index.js';
-import { parseJson } from '../../base/json.js';
-import { describeError, EXIT, isErrorId } from '../../base/errors.js';
-import type { ErrorId } from '../../base/errors.js';
-import { ADVICE } from './advice-schema.js';
+} from '../../base/advice/index.ts';
+import { parseJson } from '../../base/json.ts';
+import { describeError, EXIT, isErrorId } from '../../base/errors.ts';
+import type { ErrorId } from '../../base/errors.ts';
+import { ADVICE } from './advice-schema.ts';
 
 const COUNT = z.int().check(z.gte(0));
 const PID = z.int().check(z.gte(1));

@@ -6,8 +6,8 @@
 import { resolve } from 'node:path';
 import * as z from 'zod/mini';
 
-import { nearest } from '../../base/text.js';
-import { shown } from './config-problem.js';
+import { nearest } from '../../base/text.ts';
+import { shown } from './config-problem.ts';
 
 export interface ValueRule<Value = unknown> {
   readonly schema: z.ZodMiniType<Value>;

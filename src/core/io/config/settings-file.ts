@@ -1,10 +1,10 @@
 /** Reads a TOML file without sections, and the flags for the same settings, from one table. */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { ClusterLayout } from './cluster-layout.js';
-import { configError, shown, type ConfigProblem } from './config-problem.js';
-import { unknownKey, type Settings, type ValueRule } from './setting.js';
-import { readTomlDocument, type ReadTomlOptions } from './toml-document.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { ClusterLayout } from './cluster-layout.ts';
+import { configError, shown, type ConfigProblem } from './config-problem.ts';
+import { unknownKey, type Settings, type ValueRule } from './setting.ts';
+import { readTomlDocument, type ReadTomlOptions } from './toml-document.ts';
 
 /** For each setting, the name of its flag and the value, which is undefined if it was not given. */
 export type SettingFlags<Config> = Partial<Record<keyof Config, readonly [string, unknown]>>;

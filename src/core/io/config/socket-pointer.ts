@@ -10,7 +10,7 @@
  * only the first line.
  */
 
-import type { FileSystem } from '../platform/ports/index.js';
+import type { FileSystem } from '../platform/ports/index.ts';
 
 export interface SocketPointer {
   readonly directory: string;

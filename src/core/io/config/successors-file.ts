@@ -5,9 +5,9 @@
 
 import * as z from 'zod/mini';
 
-import { OmnikvError } from '../../base/errors.js';
-import { parseJson } from '../../base/json.js';
-import type { FileSystem } from '../platform/ports/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { parseJson } from '../../base/json.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
 
 const FILE = z.object({
   /** The restored cluster that the node met, or that a peer reported. */

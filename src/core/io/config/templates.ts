@@ -6,8 +6,8 @@
  * never leaves a gap in a user's file.
  */
 
-import { assert } from '../../base/assert.js';
-import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.js';
+import { assert } from '../../base/assert.ts';
+import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.ts';
 import {
   DEFAULT_BATCH_SIZE,
   DEFAULT_BUFFER_SIZE,
@@ -20,12 +20,12 @@ import {
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
   TICK_MS,
-} from '../../base/limits.js';
-import { packagePath } from '../../base/package-path.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import type { NetworkConfig } from './network-config.js';
-import type { NodeConfig } from './node-config.js';
-import type { Placement } from './placement.js';
+} from '../../base/limits.ts';
+import { packagePath } from '../../base/package-path.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import type { NetworkConfig } from './network-config.ts';
+import type { NodeConfig } from './node-config.ts';
+import type { Placement } from './placement.ts';
 
 const PLACEHOLDER = /\{\{([a-z_]+)\}\}/g;
 

@@ -8,13 +8,13 @@
 
 import toml from '@iarna/toml';
 
-import type { Advice } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { textOfFile } from '../../base/text/decode.js';
-import type { FileSystem } from '../platform/ports/index.js';
-import { systemError } from '../../base/system-error.js';
-import { configError } from './config-problem.js';
-import { scanTomlPositions, tomlPath, type TomlPosition } from './toml-positions.js';
+import type { Advice } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { textOfFile } from '../../base/text/decode.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import { systemError } from '../../base/system-error.ts';
+import { configError } from './config-problem.ts';
+import { scanTomlPositions, tomlPath, type TomlPosition } from './toml-positions.ts';
 
 /** Configuration files are written by hand, so a larger file is probably the wrong file. */
 const MAX_FILE_BYTES = 1024 * 1024;

@@ -7,11 +7,11 @@
  * decided without this node, so an accept quorum of other nodes has every earlier entry (M24).
  */
 
-import { messageCodec, type Welcome } from '../certificates/index.js';
-import { oneOf, pid, record, text } from '../../base/codec/fields.js';
-import { addressField, type Roster } from '../../logic/kv/model/access.js';
-import { wait } from './decisions.js';
-import type { Answer } from './messages.js';
+import { messageCodec, type Welcome } from '../certificates/index.ts';
+import { oneOf, pid, record, text } from '../../base/codec/fields.ts';
+import { addressField, type Roster } from '../../logic/kv/model/access.ts';
+import { wait } from './decisions.ts';
+import type { Answer } from './messages.ts';
 
 /** A second damage within this time suggests a failing disk. */
 export const REPEATED_DAMAGE_MS = 24 * 60 * 60 * 1_000;

@@ -9,7 +9,7 @@
  * then the others could still answer that they are empty, and no copy of a write would exist.
  */
 
-import type { Answer, Question } from './messages.js';
+import type { Answer, Question } from './messages.ts';
 
 /** The id that the founder has, and no later node. */
 export const FOUNDER = 1;

@@ -2,9 +2,9 @@
 
 import { createHash } from 'node:crypto';
 
-import { messageCodec } from '../certificates/index.js';
-import { record, text } from '../../base/codec/fields.js';
-import { nameField, type ClientOffer } from '../../logic/kv/model/access.js';
+import { messageCodec } from '../certificates/index.ts';
+import { record, text } from '../../base/codec/fields.ts';
+import { nameField, type ClientOffer } from '../../logic/kv/model/access.ts';
 
 /** The credential of `helm test`, which can write only the keys below its prefix. */
 export const SMOKE_TEST_OFFER: ClientOffer = {

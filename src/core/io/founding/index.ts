@@ -16,7 +16,7 @@ export {
   type DamagedCopy,
   type DamagedNode,
   type Release,
-} from './damage.js';
+} from './damage.ts';
 export {
   answerWithData,
   answerWithoutData,
@@ -24,14 +24,14 @@ export {
   nextStep,
   wait,
   type Step,
-} from './decisions.js';
+} from './decisions.ts';
 export {
   archiverName,
   enrolmentOffer,
   enrolmentRequestCodec,
   enrolmentResponseCodec,
   SMOKE_TEST_OFFER,
-} from './enrolment.js';
-export { defaultListen, findOwnEntry, parseMemberList } from './member-list.js';
-export { answerCodec, questionCodec, type Answer, type Question } from './messages.js';
-export { createToken, keyOfToken } from './token.js';
+} from './enrolment.ts';
+export { defaultListen, findOwnEntry, parseMemberList } from './member-list.ts';
+export { answerCodec, questionCodec, type Answer, type Question } from './messages.ts';
+export { createToken, keyOfToken } from './token.ts';

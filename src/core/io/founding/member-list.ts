@@ -1,14 +1,14 @@
 /** The value of `omnikv run --members`: the addresses of all nodes, in the same order on each. */
 
-import { launch, omnikv } from '../../base/advice/index.js';
+import { launch, omnikv } from '../../base/advice/index.ts';
 import {
   formatEndpoint,
   readTcpEndpoint,
   tcpEndpoint,
   type TcpEndpoint,
-} from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_INIT_NODES } from '../../base/limits.js';
+} from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_INIT_NODES } from '../../base/limits.ts';
 
 /** Parses addresses that are separated by commas or spaces. Throws `OMNIKV_USAGE`. */
 export function parseMemberList(text: string): readonly TcpEndpoint[] {

@@ -1,9 +1,9 @@
 /** What a node without data asks the other nodes of its list, and what they answer. */
 
-import { messageCodec } from '../certificates/index.js';
-import { list, oneOf, record, text } from '../../base/codec/fields.js';
-import { addressField } from '../../logic/kv/model/access.js';
-import { MAX_INIT_NODES } from '../../base/limits.js';
+import { messageCodec } from '../certificates/index.ts';
+import { list, oneOf, record, text } from '../../base/codec/fields.ts';
+import { addressField } from '../../logic/kv/model/access.ts';
+import { MAX_INIT_NODES } from '../../base/limits.ts';
 
 export interface Question {
   /** The address of the asking node. */

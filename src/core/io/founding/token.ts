@@ -5,8 +5,8 @@
 
 import { hkdfSync, randomBytes } from 'node:crypto';
 
-import { advice, omnikv } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
+import { advice, omnikv } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 const SECRET_BYTES = 32;
 /** A short token could be guessed from a recorded handshake. */

@@ -6,16 +6,16 @@
  * attempt without a line is counted in the `heldBack` of exactly one line.
  */
 
-import type { Actor, AuditDetails, AuditEntry } from '../../base/audit.js';
+import type { Actor, AuditDetails, AuditEntry } from '../../base/audit.ts';
 import {
   AUDIT_BURST_LINES,
   AUDIT_FAILURE_BURST_LINES,
   AUDIT_FAILURE_INTERVAL_MS,
   AUDIT_INTERVAL_MS,
   AUDIT_REPEAT_INTERVAL_MS,
-} from '../../base/limits.js';
-import { printableLine } from '../../base/text.js';
-import type { Clock, Logger, Scheduler, Timer } from './ports/index.js';
+} from '../../base/limits.ts';
+import { printableLine } from '../../base/text.ts';
+import type { Clock, Logger, Scheduler, Timer } from './ports/index.ts';
 
 /** `requested` means that the request was passed on, and that its outcome comes later. */
 export type AuditOutcome =

@@ -5,9 +5,9 @@
  * learn the content again.
  */
 
-import { reasonOf } from '../../base/errors.js';
-import type { AsyncFiles } from './ports/async-files.js';
-import type { Logger } from './ports/index.js';
+import { reasonOf } from '../../base/errors.ts';
+import type { AsyncFiles } from './ports/async-files.ts';
+import type { Logger } from './ports/index.ts';
 
 export interface CacheWriterOptions {
   readonly files: Pick<AsyncFiles, 'replace'>;

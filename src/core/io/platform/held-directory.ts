@@ -1,5 +1,5 @@
-import { machine } from './machine.js';
-import { nodeFileSystem } from './node/node-file-system.js';
+import { machine } from './machine.ts';
+import { nodeFileSystem } from './node/node-file-system.ts';
 
 /** Whether a living process has locked the directory with `machine.guard`, in any container. */
 export async function isDirectoryHeld(path: string): Promise<boolean> {

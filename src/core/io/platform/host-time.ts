@@ -2,8 +2,8 @@
 
 import { uptime } from 'node:os';
 
-import { machine } from './machine.js';
-import type { HostTime } from './ports/index.js';
+import { machine } from './machine.ts';
+import type { HostTime } from './ports/index.ts';
 
 /** Linux names each boot by a UUID. The adapters use a fixed word if they know no boot id. */
 const BOOT_ID = /^[0-9a-f-]{36}$/;

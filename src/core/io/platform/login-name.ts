@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 
-import { LOGIN_UID_FILE } from './linux/login-uid.js';
-import { systemKind } from './system.js';
+import { LOGIN_UID_FILE } from './linux/login-uid.ts';
+import { systemKind } from './system.ts';
 
 /** The login uid of a process that belongs to no session, such as a service. */
 const NO_LOGIN = '4294967295';

@@ -8,36 +8,36 @@
 import { lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
-import { residentBytes } from './node/resident-bytes.js';
-import type { HeldDirectories } from './ports/held-directories.js';
+import { residentBytes } from './node/resident-bytes.ts';
+import type { HeldDirectories } from './ports/held-directories.ts';
 import {
   newGroupMemoryGauge,
   readCpuQuota,
   readMemoryLimit,
   type GroupMemory,
-} from './linux/control-group.js';
-import { NodeDirectFiles } from './linux/direct-files.js';
-import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.js';
-import { readAbstractGuards } from './linux/guard-holders.js';
-import { readHeldBytes } from './linux/resident-memory.js';
-import { closeInheritedFiles, inheritableFiles } from './linux/inherited-files.js';
-import { NodeLargeFiles } from './linux/large-files.js';
-import { readMountPoints } from './linux/mount-points.js';
-import { networkDiskOf } from './linux/network-disk.js';
-import { readOomKillCount } from './linux/oom-kills.js';
-import { readOpenFileLimit } from './linux/open-file-limit.js';
-import { linuxProcessList } from './linux/process-list.js';
-import { linuxProcesses, readProcessStat } from './linux/processes.js';
-import { setLowPriority } from './linux/session-priority.js';
-import { lowerOtherThreads } from './linux/thread-priority.js';
-import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports/index.js';
-import { NamedDirectoryGuard } from './portable/directory-guard.js';
-import { readNamedGuards } from './portable/held-directories.js';
-import { reportOpenFileLimit } from './portable/open-file-limit.js';
-import { portableProcessList } from './portable/process-list.js';
-import { PortableProcesses } from './portable/processes.js';
-import type { ProcessList, ProcessTable } from './ports/processes.js';
-import { systemKind, unsupportedSystem } from './system.js';
+} from './linux/control-group.ts';
+import { NodeDirectFiles } from './linux/direct-files.ts';
+import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.ts';
+import { readAbstractGuards } from './linux/guard-holders.ts';
+import { readHeldBytes } from './linux/resident-memory.ts';
+import { closeInheritedFiles, inheritableFiles } from './linux/inherited-files.ts';
+import { NodeLargeFiles } from './linux/large-files.ts';
+import { readMountPoints } from './linux/mount-points.ts';
+import { networkDiskOf } from './linux/network-disk.ts';
+import { readOomKillCount } from './linux/oom-kills.ts';
+import { readOpenFileLimit } from './linux/open-file-limit.ts';
+import { linuxProcessList } from './linux/process-list.ts';
+import { linuxProcesses, readProcessStat } from './linux/processes.ts';
+import { setLowPriority } from './linux/session-priority.ts';
+import { lowerOtherThreads } from './linux/thread-priority.ts';
+import type { DirectFiles, DirectoryGuard, LargeFiles } from './ports/index.ts';
+import { NamedDirectoryGuard } from './portable/directory-guard.ts';
+import { readNamedGuards } from './portable/held-directories.ts';
+import { reportOpenFileLimit } from './portable/open-file-limit.ts';
+import { portableProcessList } from './portable/process-list.ts';
+import { PortableProcesses } from './portable/processes.ts';
+import type { ProcessList, ProcessTable } from './ports/processes.ts';
+import { systemKind, unsupportedSystem } from './system.ts';
 
 export interface Machine {
   readonly processes: ProcessTable;

@@ -3,7 +3,7 @@
  * form of `replaceFile`. Errors of the file system pass unchanged, and the caller names the file.
  */
 
-import type { FileSystem } from './ports/index.js';
+import type { FileSystem } from './ports/index.ts';
 
 export interface ReplaceOptions {
   /**

@@ -3,9 +3,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 
-import type { SupervisedAudience, Supervision } from '../../base/advice/index.js';
-import { readContainerId } from './linux/container-id.js';
-import { readServiceUnit } from './linux/service-unit.js';
+import type { SupervisedAudience, Supervision } from '../../base/advice/index.ts';
+import { readContainerId } from './linux/container-id.ts';
+import { readServiceUnit } from './linux/service-unit.ts';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {
   const { KUBERNETES_SERVICE_HOST, NOTIFY_SOCKET, INVOCATION_ID } = process.env;

@@ -6,8 +6,8 @@
  * from the command that starts them.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_PORTABLE_SOCKET_PATH_BYTES, MAX_SOCKET_PATH_BYTES } from '../../base/limits.ts';
 
 const FORCED = 'portable';
 

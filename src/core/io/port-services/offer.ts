@@ -1,12 +1,12 @@
 /** Turns a row of the table and its handler into what a listener serves: checked, decoded and audited. */
 
-import type { Actor, AuditEntry } from '../../base/audit.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { describeIdentity } from '../../base/identity.js';
-import { DONE, outcomeOfError, type AuditLog } from '../platform/audit-log.js';
-import type { CallService, ServiceCaller } from '../transport/port/node-service.js';
-import type { PskService } from '../transport/port/psk-service.js';
-import type { PORT_SERVICES, RequestTo, ResponseOf, ServiceRow } from './table.js';
+import type { Actor, AuditEntry } from '../../base/audit.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { describeIdentity } from '../../base/identity.ts';
+import { DONE, outcomeOfError, type AuditLog } from '../platform/audit-log.ts';
+import type { CallService, ServiceCaller } from '../transport/port/node-service.ts';
+import type { PskService } from '../transport/port/psk-service.ts';
+import type { PORT_SERVICES, RequestTo, ResponseOf, ServiceRow } from './table.ts';
 
 /** If `handle` fails with an `OmnikvError`, the caller gets its code, message and suggestions. */
 interface KeyHandler<Request, Response> extends Pick<PskService, 'keyOf'> {

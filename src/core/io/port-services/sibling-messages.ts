@@ -1,9 +1,9 @@
 /** The message with which a restored cluster introduces itself to a possible sibling (N66). */
 
-import { list, optional, record, text, uint } from '../../base/codec/fields.js';
-import { MAX_PREDECESSORS } from '../../base/limits.js';
-import { addressField } from '../../logic/kv/model/access.js';
-import type { Branch } from '../../logic/wire/node-conditions.js';
+import { list, optional, record, text, uint } from '../../base/codec/fields.ts';
+import { MAX_PREDECESSORS } from '../../base/limits.ts';
+import { addressField } from '../../logic/kv/model/access.ts';
+import type { Branch } from '../../logic/wire/node-conditions.ts';
 
 export interface Introduction {
   /** The address that the sender advertises. */

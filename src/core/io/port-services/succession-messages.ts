@@ -7,9 +7,9 @@
  *     a peer                      `Successor` empty
  */
 
-import { optional, record, text, uint } from '../../base/codec/fields.js';
-import { optionalMessageCodec } from '../certificates/index.js';
-import { addressField } from '../../logic/kv/model/access.js';
+import { optional, record, text, uint } from '../../base/codec/fields.ts';
+import { optionalMessageCodec } from '../certificates/index.ts';
+import { addressField } from '../../logic/kv/model/access.ts';
 
 export interface SuccessorClaim {
   /** The address that the responding node advertises. */

@@ -6,12 +6,12 @@
  * compiler then asks for its examples in `test/fuzz/port-services.ts`.
  */
 
-import type { AuditDetails } from '../../base/audit.js';
-import { bool, optional, record, text } from '../../base/codec/fields.js';
-import type { CertifiedIdentity } from '../../base/identity.js';
-import { addressField } from '../../logic/kv/model/access.js';
-import { hashField } from '../../logic/kv/model/authority.js';
-import { detailsOfOffer } from '../../logic/wire/audit-details.js';
+import type { AuditDetails } from '../../base/audit.ts';
+import { bool, optional, record, text } from '../../base/codec/fields.ts';
+import type { CertifiedIdentity } from '../../base/identity.ts';
+import { addressField } from '../../logic/kv/model/access.ts';
+import { hashField } from '../../logic/kv/model/authority.ts';
+import { detailsOfOffer } from '../../logic/wire/audit-details.ts';
 import {
   idOfPskName,
   messageCodec,
@@ -21,7 +21,7 @@ import {
   successorRequestCodec,
   welcomeCodec,
   type MessageCodec,
-} from '../certificates/index.js';
+} from '../certificates/index.ts';
 import {
   answerCodec,
   damageAnswerCodec,
@@ -29,9 +29,9 @@ import {
   enrolmentRequestCodec,
   enrolmentResponseCodec,
   questionCodec,
-} from '../founding/index.js';
-import { introductionField } from './sibling-messages.js';
-import { claimCodec, successorCodec } from './succession-messages.js';
+} from '../founding/index.ts';
+import { introductionField } from './sibling-messages.ts';
+import { claimCodec, successorCodec } from './succession-messages.ts';
 
 /** What the handshake has proved about each kind of caller. */
 interface Proofs {

@@ -1,8 +1,8 @@
 /** The entry point of the storage module: an in-memory and an on-disk log with one interface. */
 
-export { MemoryStorage, type MemoryStorageOptions } from './memory-storage.js';
-export { PersistentStorage, type OpenedStorage } from './persistent-storage.js';
-export type { SavedSnapshot, StorageWithSnapshots } from './own-snapshots.js';
+export { MemoryStorage, type MemoryStorageOptions } from './memory-storage.ts';
+export { PersistentStorage, type OpenedStorage } from './persistent-storage.ts';
+export type { SavedSnapshot, StorageWithSnapshots } from './own-snapshots.ts';
 export {
   LogOptions,
   PersistentStorageConfig,
@@ -11,7 +11,7 @@ export {
   type PersistentStorageSettings,
   type StorageIdentity,
   type StoragePorts,
-} from './format/persistent-storage-config.js';
+} from './format/persistent-storage-config.ts';
 export {
   checkDirectory,
   createDataDirectory,
@@ -21,23 +21,23 @@ export {
   snapshotFile,
   type CreateDataDirectoryOptions,
   type ReadIdentityOptions,
-} from './directory/data-directory.js';
+} from './directory/data-directory.ts';
 export {
   adoptMembershipFile,
   createJoiningDirectory,
   membershipRefusal,
   readMembershipFile,
-} from './directory/membership-file.js';
-export { ShortLogError } from './format/storage-errors.js';
-export type { HeldDirectory } from './open-data.js';
+} from './directory/membership-file.ts';
+export { ShortLogError } from './format/storage-errors.ts';
+export type { HeldDirectory } from './open-data.ts';
 export type {
   SnapshotDone,
   SnapshotReader,
   SnapshotStore,
   SnapshotWriter,
-} from './snapshot/snapshot-store.js';
-export type { DirectoryIdentity } from './format/identity.js';
-export { bytesCodec, jsonCodec, type EntryCodec } from './format/entry-codec.js';
+} from './snapshot/snapshot-store.ts';
+export type { DirectoryIdentity } from './format/identity.ts';
+export { bytesCodec, jsonCodec, type EntryCodec } from './format/entry-codec.ts';
 export {
   inspectLog,
   verifyLog,
@@ -46,4 +46,4 @@ export {
   type InspectionOptions,
   type LogProblem,
   type LogVerification,
-} from './inspection.js';
+} from './inspection.ts';

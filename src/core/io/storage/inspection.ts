@@ -7,10 +7,10 @@
  * log may look torn.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { StorageOperation, StoredState } from '../../logic/omnipaxos/model/storage-port.js';
-import type { FileSystem, FileSystemError } from '../platform/ports/index.js';
-import { entryAt, skipEntries, type StoredOperation } from './format/batch-codec.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { StorageOperation, StoredState } from '../../logic/omnipaxos/model/storage-port.ts';
+import type { FileSystem, FileSystemError } from '../platform/ports/index.ts';
+import { entryAt, skipEntries, type StoredOperation } from './format/batch-codec.ts';
 import {
   logPathOf,
   readIdentity,
@@ -18,15 +18,15 @@ import {
   snapshotIdxOf,
   snapshotPathOf,
   withoutTrailingSlash,
-} from './directory/data-directory.js';
-import { readTailNote, requireNotedRecord, type NotedTail } from './directory/tail-note.js';
-import type { ReplayedRecord } from './recovery/log-replay.js';
-import { writtenEnd, type ScannedRecord, type SegmentEnd } from './recovery/log-scan.js';
-import { LogWalk, type SegmentBytes } from './recovery/log-walk.js';
-import { describeEnd, listSegments } from './recovery/recovery.js';
-import type { SegmentName } from './format/segment-header.js';
-import { EMPTY_STATE } from './format/stored-state.js';
-import { DamageError, missingSnapshot, ShortLogError, withIo } from './format/storage-errors.js';
+} from './directory/data-directory.ts';
+import { readTailNote, requireNotedRecord, type NotedTail } from './directory/tail-note.ts';
+import type { ReplayedRecord } from './recovery/log-replay.ts';
+import { writtenEnd, type ScannedRecord, type SegmentEnd } from './recovery/log-scan.ts';
+import { LogWalk, type SegmentBytes } from './recovery/log-walk.ts';
+import { describeEnd, listSegments } from './recovery/recovery.ts';
+import type { SegmentName } from './format/segment-header.ts';
+import { EMPTY_STATE } from './format/stored-state.ts';
+import { DamageError, missingSnapshot, ShortLogError, withIo } from './format/storage-errors.ts';
 
 /** A storage operation whose entries are still encoded. */
 export type InspectedOperation = StorageOperation<Uint8Array>;

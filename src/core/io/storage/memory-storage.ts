@@ -9,12 +9,12 @@ import type {
   Storage,
   StorageBatch,
   StoredState,
-} from '../../logic/omnipaxos/model/storage-port.js';
-import { isBytes } from '../../base/bytes.js';
-import { utf8ByteLength } from '../../base/text.js';
-import { rejectUnknownOptions } from '../../base/unknown-options.js';
-import { copyUnsharedEntry, copyValue } from './format/copy-value.js';
-import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.js';
+} from '../../logic/omnipaxos/model/storage-port.ts';
+import { isBytes } from '../../base/bytes.ts';
+import { utf8ByteLength } from '../../base/text.ts';
+import { rejectUnknownOptions } from '../../base/unknown-options.ts';
+import { copyUnsharedEntry, copyValue } from './format/copy-value.ts';
+import { applyBatch, EMPTY_STATE, isUsedState } from './format/stored-state.ts';
 
 /** How entries are measured and copied. */
 export interface MemoryStorageOptions<T> {

@@ -6,11 +6,11 @@
  * unchanged. Only `createData` creates a directory.
  */
 
-import type { StoredState } from '../../logic/omnipaxos/model/storage-port.js';
-import type { HeldGuard } from '../platform/ports/index.js';
-import { crc32 } from '../../base/codec/checksum.js';
-import { reasonOf } from '../../base/errors.js';
-import { parentOf } from '../platform/replace-file.js';
+import type { StoredState } from '../../logic/omnipaxos/model/storage-port.ts';
+import type { HeldGuard } from '../platform/ports/index.ts';
+import { crc32 } from '../../base/codec/checksum.ts';
+import { reasonOf } from '../../base/errors.ts';
+import { parentOf } from '../platform/replace-file.ts';
 import {
   checkDirectory,
   cleanDirectory,
@@ -22,18 +22,18 @@ import {
   tryCreateDataDirectory,
   withoutTrailingSlash,
   writeLockText,
-} from './directory/data-directory.js';
-import { recordSeed, type DirectoryIdentity } from './format/identity.js';
-import { FlushRecord } from './kept/flush-record.js';
-import { LogFiles } from './log/log-files.js';
+} from './directory/data-directory.ts';
+import { recordSeed, type DirectoryIdentity } from './format/identity.ts';
+import { FlushRecord } from './kept/flush-record.ts';
+import { LogFiles } from './log/log-files.ts';
 import {
   resolveLogOptions,
   type LogOptions,
   type PersistentStorageOptions,
   type StoragePorts,
-} from './format/persistent-storage-config.js';
-import { recoverLog, type RecoveredLog } from './recovery/recovery.js';
-import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.js';
+} from './format/persistent-storage-config.ts';
+import { recoverLog, type RecoveredLog } from './recovery/recovery.ts';
+import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.ts';
 
 export interface OpenedData {
   readonly path: string;

@@ -1,8 +1,8 @@
 /** The hook through which a node decides whether an authenticated caller may stay connected. */
 
-import { describeIdentity, type Caller } from '../../base/identity.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { Rejection } from '../../logic/wire/index.js';
+import { describeIdentity, type Caller } from '../../base/identity.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Rejection } from '../../logic/wire/index.ts';
 
 /**
  * `tryAgain` means that this node has not applied the entry that granted the certificate yet.

@@ -16,11 +16,11 @@
  * dialling node checks the membership in the reply (M12).
  */
 
-import { hasEqualBytes } from '../../base/bytes.js';
-import { describeIdentity, type Identity } from '../../base/identity.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { Hello, Rejection, RejectionReason } from '../../logic/wire/index.js';
-import { PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
+import { hasEqualBytes } from '../../base/bytes.ts';
+import { describeIdentity, type Identity } from '../../base/identity.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Hello, Rejection, RejectionReason } from '../../logic/wire/index.ts';
+import { PROTOCOL_VERSIONS } from '../../logic/wire/index.ts';
 
 export interface Host {
   readonly pid: Pid;

@@ -14,7 +14,7 @@ import {
   MAX_PENDING_HANDSHAKES,
   RESERVED_FILES,
   RESERVED_FILES_PER_PEER,
-} from '../../base/limits.js';
+} from '../../base/limits.ts';
 
 export interface ConnectionLimits {
   /** The limit on all accepted connections that are still open. */

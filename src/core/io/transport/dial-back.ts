@@ -8,9 +8,9 @@
  * peer and is not reported.
  */
 
-import { backoff } from '../../base/backoff.js';
-import { TCP_RETRY_MS } from '../../base/limits.js';
-import type { Random, Scheduler } from '../platform/ports/index.js';
+import { backoff } from '../../base/backoff.ts';
+import { TCP_RETRY_MS } from '../../base/limits.ts';
+import type { Random, Scheduler } from '../platform/ports/index.ts';
 
 /** The name gets this head start, so that it alone decides the route while it works. */
 const MIN_DELAY_MS = 2 * TCP_RETRY_MS;

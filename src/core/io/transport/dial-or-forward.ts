@@ -3,8 +3,8 @@
  * The first connection that opens is used.
  */
 
-import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
-import { dial, type DialFailure, type DialHandlers, type DialOptions } from './dial.js';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
+import { dial, type DialFailure, type DialHandlers, type DialOptions } from './dial.ts';
 
 /** A direct dial that takes longer may be facing a firewall. */
 const HEAD_START_MS = 100;

@@ -13,39 +13,39 @@
 import { createConnection, type Socket } from 'node:net';
 import type { SecureContext, TLSSocket } from 'node:tls';
 
-import { hasEqualBytes, hexOf } from '../../base/bytes.js';
-import { reasonOf } from '../../base/errors.js';
-import { describeIdentity, type Credentials } from '../../base/identity.js';
+import { hasEqualBytes, hexOf } from '../../base/bytes.ts';
+import { reasonOf } from '../../base/errors.ts';
+import { describeIdentity, type Credentials } from '../../base/identity.ts';
 import {
   HANDSHAKE_TIMEOUT_MS,
   MAX_HANDSHAKE_BYTES,
   NETWORK_HANDSHAKE_TIMEOUT_MS,
-} from '../../base/limits.js';
-import { differenceOf, type Membership } from '../../base/membership.js';
-import { hasNoListener } from '../../base/system-error.js';
-import type { Scheduler } from '../platform/ports/index.js';
-import type { Acceptance, Hello, HelloReply, RejectionReason } from '../../logic/wire/index.js';
-import { decodeHelloReply, encodeHello, FRAME_KIND } from '../../logic/wire/index.js';
-import type { Endpoint, TcpEndpoint } from '../../base/endpoint.js';
-import type { CloseReason } from './close-reason.js';
-import { FrameSocket } from './frame-socket.js';
-import type { HostResolver } from './tls/host-resolver.js';
-import { systemResolver } from './tls/system-resolver.js';
-import type { TcpConnectOptions } from './tls/tcp-connect.js';
+} from '../../base/limits.ts';
+import { differenceOf, type Membership } from '../../base/membership.ts';
+import { hasNoListener } from '../../base/system-error.ts';
+import type { Scheduler } from '../platform/ports/index.ts';
+import type { Acceptance, Hello, HelloReply, RejectionReason } from '../../logic/wire/index.ts';
+import { decodeHelloReply, encodeHello, FRAME_KIND } from '../../logic/wire/index.ts';
+import type { Endpoint, TcpEndpoint } from '../../base/endpoint.ts';
+import type { CloseReason } from './close-reason.ts';
+import { FrameSocket } from './frame-socket.ts';
+import type { HostResolver } from './tls/host-resolver.ts';
+import { systemResolver } from './tls/system-resolver.ts';
+import type { TcpConnectOptions } from './tls/tcp-connect.ts';
 import {
   connectTls,
   contextOf,
   describeTlsError,
   isNotTls,
   type TlsConnectHandlers,
-} from './tls/tls-connect.js';
+} from './tls/tls-connect.ts';
 import {
   authenticate,
   forwardingProtocol,
   forwardingTarget,
   type CertificateProblem,
-} from './tls/tls-context.js';
-import { checkSocketPath } from './unix-address.js';
+} from './tls/tls-context.ts';
+import { checkSocketPath } from './unix-address.ts';
 
 export interface DialOptions {
   readonly endpoint: Endpoint;

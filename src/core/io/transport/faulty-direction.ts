@@ -7,9 +7,9 @@
  * full, as a network does (R1). A delayed frame uses whichever connection is open when it is due.
  */
 
-import { MAX_PEER_SEND_BUFFER_BYTES } from '../../base/limits.js';
-import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
-import type { LinkFault } from '../../logic/wire/link-fault.js';
+import { MAX_PEER_SEND_BUFFER_BYTES } from '../../base/limits.ts';
+import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.ts';
+import type { LinkFault } from '../../logic/wire/link-fault.ts';
 
 export interface FaultyDirectionOptions {
   readonly fault: LinkFault;

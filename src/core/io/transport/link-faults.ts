@@ -7,10 +7,10 @@
  * duration expires automatically.
  */
 
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
-import { NO_FAULT, type LinkFault } from '../../logic/wire/link-fault.js';
-import { FaultyDirection } from './faulty-direction.js';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.ts';
+import { NO_FAULT, type LinkFault } from '../../logic/wire/link-fault.ts';
+import { FaultyDirection } from './faulty-direction.ts';
 
 /** A fault of one of the node's own links. */
 export interface ActiveFault {

@@ -6,9 +6,9 @@
  * connection. The probes bypass injected faults, so they measure the real network.
  */
 
-import type { Clock, Scheduler, Timer } from '../platform/ports/index.js';
-import { decodeAlive, encodeAlive } from '../../logic/wire/alive-codec.js';
-import type { FrameSocket } from './frame-socket.js';
+import type { Clock, Scheduler, Timer } from '../platform/ports/index.ts';
+import { decodeAlive, encodeAlive } from '../../logic/wire/alive-codec.ts';
+import type { FrameSocket } from './frame-socket.ts';
 
 /** Silence is counted in intervals and not in time, so a pause of this process is not silence. */
 const SILENT_INTERVALS = 2;

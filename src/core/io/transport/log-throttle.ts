@@ -6,8 +6,8 @@
  * can choose, so the map stays small.
  */
 
-import { BAD_INPUT_LOG_INTERVAL_MS } from '../../base/limits.js';
-import type { Clock, Logger, Scheduler, Timer } from '../platform/ports/index.js';
+import { BAD_INPUT_LOG_INTERVAL_MS } from '../../base/limits.ts';
+import type { Clock, Logger, Scheduler, Timer } from '../platform/ports/index.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

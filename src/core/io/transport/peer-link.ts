@@ -24,7 +24,7 @@
 
 import { isIP } from 'node:net';
 
-import { backoff } from '../../base/backoff.js';
+import { backoff } from '../../base/backoff.ts';
 import {
   DEAD_LINK_MS,
   DEFAULT_ELECTION_TICK_TIMEOUT,
@@ -35,22 +35,22 @@ import {
   STABLE_LINK_MS,
   TCP_RETRY_MS,
   TICK_MS,
-} from '../../base/limits.js';
-import type { Credentials } from '../../base/identity.js';
-import type { Membership } from '../../base/membership.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.js';
-import type { Hello, RejectionReason, RelayFrameKind } from '../../logic/wire/index.js';
-import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../../logic/wire/index.js';
-import type { DialStatus } from '../../logic/wire/node-status.js';
-import type { CloseReason } from './close-reason.js';
-import { describeCloseReason } from './close-reason.js';
-import { DialBack } from './dial-back.js';
-import { formatEndpoint, type Endpoint } from '../../base/endpoint.js';
-import { dial, type DialFailure, type DialOptions } from './dial.js';
-import type { FrameSocket } from './frame-socket.js';
-import { LinkProbe, ProbeResponder } from './link-probe.js';
-import type { LogThrottle } from './log-throttle.js';
+} from '../../base/limits.ts';
+import type { Credentials } from '../../base/identity.ts';
+import type { Membership } from '../../base/membership.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Clock, Random, Scheduler, Timer } from '../platform/ports/index.ts';
+import type { Hello, RejectionReason, RelayFrameKind } from '../../logic/wire/index.ts';
+import { FRAME_KIND, isRelayFrameKind, peekPeerSender } from '../../logic/wire/index.ts';
+import type { DialStatus } from '../../logic/wire/node-status.ts';
+import type { CloseReason } from './close-reason.ts';
+import { describeCloseReason } from './close-reason.ts';
+import { DialBack } from './dial-back.ts';
+import { formatEndpoint, type Endpoint } from '../../base/endpoint.ts';
+import { dial, type DialFailure, type DialOptions } from './dial.ts';
+import type { FrameSocket } from './frame-socket.ts';
+import { LinkProbe, ProbeResponder } from './link-probe.ts';
+import type { LogThrottle } from './log-throttle.ts';
 
 export interface PeerLinkOptions {
   /** Called for each dial, because the peer's address can change. Undefined means not known yet. */

@@ -6,7 +6,7 @@
  * complete. The others wait in FIFO order, unread, in their senders' socket buffers.
  */
 
-import { MAX_RECEIVING_BYTES } from '../../base/limits.js';
+import { MAX_RECEIVING_BYTES } from '../../base/limits.ts';
 
 export interface Reservation {
   readonly sizeBytes: number;

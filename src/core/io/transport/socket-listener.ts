@@ -15,10 +15,10 @@
 import type { Server } from 'node:net';
 import { createConnection } from 'node:net';
 
-import { OmnikvError } from '../../base/errors.js';
-import type { SocketFiles } from '../platform/ports/index.js';
-import { systemError } from '../../base/system-error.js';
-import { checkSocketPath } from './unix-address.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { SocketFiles } from '../platform/ports/index.ts';
+import { systemError } from '../../base/system-error.ts';
+import { checkSocketPath } from './unix-address.ts';
 
 const WRITABLE_BY_OTHERS = 0o022;
 

@@ -16,39 +16,39 @@
 import type { Server, Socket } from 'node:net';
 import { createServer } from 'node:net';
 
-import { hasEqualBytes, hexOf } from '../../base/bytes.js';
-import { LOCAL } from '../../base/audit.js';
-import type { Caller, CertifiedIdentity } from '../../base/identity.js';
+import { hasEqualBytes, hexOf } from '../../base/bytes.ts';
+import { LOCAL } from '../../base/audit.ts';
+import type { Caller, CertifiedIdentity } from '../../base/identity.ts';
 import {
   ACCEPT_PAUSE_MS,
   HANDSHAKE_TIMEOUT_MS,
   IDLE_CLIENT_MS,
   MAX_HANDSHAKE_BYTES,
   REPLACEABLE_CLIENTS,
-} from '../../base/limits.js';
-import type { Membership } from '../../base/membership.js';
-import type { Pid } from '../../logic/omnipaxos/model/ballot.js';
-import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/index.js';
-import type { Hello, Rejection } from '../../logic/wire/index.js';
+} from '../../base/limits.ts';
+import type { Membership } from '../../base/membership.ts';
+import type { Pid } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Clock, Logger, Scheduler, SocketFiles } from '../platform/ports/index.ts';
+import type { Hello, Rejection } from '../../logic/wire/index.ts';
 import {
   decodeHello,
   encodeHelloReply,
   FRAME_KIND,
   PROTOCOL_VERSIONS,
-} from '../../logic/wire/index.js';
-import { rejectionOf, type AccessGate } from './access-gate.js';
-import { AcceptedClient, type ClientHandshake } from './accepted-client.js';
-import type { CloseReason } from './close-reason.js';
-import { describeCloseReason } from './close-reason.js';
-import type { ConnectionLimits } from './connection-limits.js';
-import { remoteHostOf } from './remote-host.js';
-import { FrameSocket } from './frame-socket.js';
-import { checkHello } from './check-hello.js';
-import { LogThrottle } from './log-throttle.js';
-import type { PeerLinks } from './peer-links.js';
-import { ReceiveBudget } from './receive-budget.js';
-import { checkIsFree, listenAt } from './socket-listener.js';
-import { UnreadAnswers } from './unread-answers.js';
+} from '../../logic/wire/index.ts';
+import { rejectionOf, type AccessGate } from './access-gate.ts';
+import { AcceptedClient, type ClientHandshake } from './accepted-client.ts';
+import type { CloseReason } from './close-reason.ts';
+import { describeCloseReason } from './close-reason.ts';
+import type { ConnectionLimits } from './connection-limits.ts';
+import { remoteHostOf } from './remote-host.ts';
+import { FrameSocket } from './frame-socket.ts';
+import { checkHello } from './check-hello.ts';
+import { LogThrottle } from './log-throttle.ts';
+import type { PeerLinks } from './peer-links.ts';
+import { ReceiveBudget } from './receive-budget.ts';
+import { checkIsFree, listenAt } from './socket-listener.ts';
+import { UnreadAnswers } from './unread-answers.ts';
 
 export type OnOutdatedClient = (caller: Caller, address: string, version: number) => void;
 

@@ -3,7 +3,7 @@
  * transfer never times out.
  */
 
-import type { Scheduler, Timer } from '../platform/ports/index.js';
+import type { Scheduler, Timer } from '../platform/ports/index.ts';
 
 export interface StallTimerOptions {
   readonly scheduler: Scheduler;

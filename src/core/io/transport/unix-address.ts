@@ -3,8 +3,8 @@
  * truncates a path that exceeds the system's limit, so two nodes could end up sharing one socket.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { maxSocketPathBytes } from '../platform/system.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { maxSocketPathBytes } from '../platform/system.ts';
 
 /** Throws `OMNIKV_PATH_TOO_LONG` if the path exceeds the limit. */
 export function checkSocketPath(path: string): void {

@@ -6,7 +6,7 @@
  * the limit, the client with the most unread bytes is disconnected.
  */
 
-import { MAX_UNREAD_ANSWER_BYTES } from '../../base/limits.js';
+import { MAX_UNREAD_ANSWER_BYTES } from '../../base/limits.ts';
 
 export interface Reader {
   readonly unreadBytes: number;

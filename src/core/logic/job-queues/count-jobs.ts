@@ -1,8 +1,8 @@
 /** Counts the jobs of a recognised queue as its library's own API does. */
 
-import type { JobQueue, JobState, JobStore } from './model/declaration.js';
-import { countExpired, endsOf } from './model/elements.js';
-import type { KeyReader } from './model/key-reader.js';
+import type { JobQueue, JobState, JobStore } from './model/declaration.ts';
+import { countExpired, endsOf } from './model/elements.ts';
+import type { KeyReader } from './model/key-reader.ts';
 
 /** A figure is null if the library does not record it for a single queue. */
 export interface JobCounts {

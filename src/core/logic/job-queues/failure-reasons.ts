@@ -1,8 +1,8 @@
 /** Finds the commonest reason among the latest failures of a queue. */
 
-import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
-import type { JobQueue } from './model/declaration.js';
-import type { MessageReader } from './model/key-reader.js';
+import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import type { JobQueue } from './model/declaration.ts';
+import type { MessageReader } from './model/key-reader.ts';
 
 export interface CommonFailure {
   /** One line of the application's text. A `*` stands for the numbers or ids that differ. */

@@ -7,7 +7,7 @@ export {
   type CountedQueue,
   type JobCounts,
   type QueueDetails,
-} from './count-jobs.js';
+} from './count-jobs.ts';
 export type {
   Candidate,
   JobQueue,
@@ -15,14 +15,14 @@ export type {
   JobStore,
   LibraryName,
   Outcomes,
-} from './model/declaration.js';
-export { carrierOf, CARRIERS } from './libraries.js';
-export type { Carrier, Guard, Job, JobKeys, Obstacle, StoredJob, Write } from './model/carrier.js';
-export { commonestFailure, type CommonFailure } from './failure-reasons.js';
-export type { KeyReader, MessageReader, WorkerReader } from './model/key-reader.js';
-export { timeFieldsOfJob } from './bull/queues.js';
-export { stateKeys, stringIn, type RunRead } from './state-keys.js';
-export { workerKeys } from './worker-keys.js';
+} from './model/declaration.ts';
+export { carrierOf, CARRIERS } from './libraries.ts';
+export type { Carrier, Guard, Job, JobKeys, Obstacle, StoredJob, Write } from './model/carrier.ts';
+export { commonestFailure, type CommonFailure } from './failure-reasons.ts';
+export type { KeyReader, MessageReader, WorkerReader } from './model/key-reader.ts';
+export { timeFieldsOfJob } from './bull/queues.ts';
+export { stateKeys, stringIn, type RunRead } from './state-keys.ts';
+export { workerKeys } from './worker-keys.ts';
 export {
   addQueue,
   groupByOwner,
@@ -31,4 +31,4 @@ export {
   recogniseQueues,
   type Owner,
   type Recognition,
-} from './recognise.js';
+} from './recognise.ts';

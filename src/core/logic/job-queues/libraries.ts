@@ -1,17 +1,17 @@
 /** The known job libraries. Each has a folder that says how to recognise its queues and carry its jobs. */
 
-import { BULL } from './bull/carrier.js';
-import { recogniseBull } from './bull/queues.js';
-import { CELERY } from './celery/carrier.js';
-import { recogniseCelery } from './celery/queues.js';
-import { LARAVEL } from './laravel/carrier.js';
-import { recogniseLaravel } from './laravel/queues.js';
-import type { Carrier } from './model/carrier.js';
-import type { JobQueue, LibraryName, Recogniser } from './model/declaration.js';
-import { RQ } from './rq/carrier.js';
-import { recogniseRq } from './rq/queues.js';
-import { SIDEKIQ } from './sidekiq/carrier.js';
-import { recogniseSidekiq } from './sidekiq/queues.js';
+import { BULL } from './bull/carrier.ts';
+import { recogniseBull } from './bull/queues.ts';
+import { CELERY } from './celery/carrier.ts';
+import { recogniseCelery } from './celery/queues.ts';
+import { LARAVEL } from './laravel/carrier.ts';
+import { recogniseLaravel } from './laravel/queues.ts';
+import type { Carrier } from './model/carrier.ts';
+import type { JobQueue, LibraryName, Recogniser } from './model/declaration.ts';
+import { RQ } from './rq/carrier.ts';
+import { recogniseRq } from './rq/queues.ts';
+import { SIDEKIQ } from './sidekiq/carrier.ts';
+import { recogniseSidekiq } from './sidekiq/queues.ts';
 
 /** Celery is last, because its lists can have any name, so it has to sample each one. */
 export const RECOGNISERS: readonly Recogniser[] = [

@@ -1,9 +1,9 @@
 /** Finds the queues of the known job libraries among lists, sorted sets and streams. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, Recogniser } from './model/declaration.js';
-import { remembering, type KeyReader } from './model/key-reader.js';
-import { RECOGNISERS } from './libraries.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { Candidate, JobQueue, Recogniser } from './model/declaration.ts';
+import { remembering, type KeyReader } from './model/key-reader.ts';
+import { RECOGNISERS } from './libraries.ts';
 
 /** The samples of this many keys are in memory at once. */
 const KEYS_PER_ROUND = 200;

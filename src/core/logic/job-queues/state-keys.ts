@@ -1,11 +1,11 @@
 /** Reads the keys of queues from a state in this process. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { KvStateMachine } from '../kv/kv-state-machine.js';
-import type { CollectionOf, CollectionType } from '../kv/redis/model/effect.js';
-import { isCollection, isString } from '../kv/redis/model/values.js';
-import { bytesOfValue, nativeKeyOf } from '../kv/redis/native-keys.js';
-import type { KeyReader } from './model/key-reader.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { KvStateMachine } from '../kv/kv-state-machine.ts';
+import type { CollectionOf, CollectionType } from '../kv/redis/model/effect.ts';
+import { isCollection, isString } from '../kv/redis/model/values.ts';
+import { bytesOfValue, nativeKeyOf } from '../kv/redis/native-keys.ts';
+import type { KeyReader } from './model/key-reader.ts';
 
 type State = Pick<KvStateMachine, 'store'>;
 

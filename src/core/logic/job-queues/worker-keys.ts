@@ -1,12 +1,12 @@
 /** Reads the traces of workers from a state in this process. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { KvStateMachine } from '../kv/kv-state-machine.js';
-import { SUBSCRIPTIONS_DATABASE } from '../kv/model/format-constants.js';
-import { isCollection } from '../kv/redis/model/values.js';
-import { idOfEntry, itemsOfEntry } from '../kv/redis/stream/entry.js';
-import type { WorkerReader } from './model/key-reader.js';
-import { stateKeys, type RunRead } from './state-keys.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { KvStateMachine } from '../kv/kv-state-machine.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../kv/model/format-constants.ts';
+import { isCollection } from '../kv/redis/model/values.ts';
+import { idOfEntry, itemsOfEntry } from '../kv/redis/stream/entry.ts';
+import type { WorkerReader } from './model/key-reader.ts';
+import { stateKeys, type RunRead } from './state-keys.ts';
 
 type State = Pick<KvStateMachine, 'store'>;
 

@@ -3,13 +3,13 @@
  * well-formed effects can be applied.
  */
 
-import { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { ExchangeApplier, type EffectTarget } from './apply-exchange.js';
-import { ENDLESS, type Lifetime } from './model/expiry.js';
-import { FIRST_STAGING_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.js';
-import { NativeChanges, STEP_BYTES } from './native-changes.js';
-import type { Store } from './store.js';
+import { ByteReader } from '../../base/codec/byte-reader.ts';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { ExchangeApplier, type EffectTarget } from './apply-exchange.ts';
+import { ENDLESS, type Lifetime } from './model/expiry.ts';
+import { FIRST_STAGING_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.ts';
+import { NativeChanges, STEP_BYTES } from './native-changes.ts';
+import type { Store } from './store.ts';
 import {
   EditRuns,
   MAX_RUN_BYTES,
@@ -17,8 +17,8 @@ import {
   needsShortRuns,
   SHORT_RUN_SIZE,
   type RunTarget,
-} from './redis/edit-runs.js';
-import { readEffect } from './redis/effect-codec.js';
+} from './redis/edit-runs.ts';
+import { readEffect } from './redis/effect-codec.ts';
 import type {
   Edit,
   EditEffect,
@@ -26,20 +26,20 @@ import type {
   Exchange,
   KeyEffect,
   RedisValue,
-} from './redis/model/effect.js';
-import { countEviction } from './redis/eviction.js';
-import { fitsNativeValue, nativeKeyOf } from './redis/native-keys.js';
-import type { RedisData } from './redis/redis-data.js';
+} from './redis/model/effect.ts';
+import { countEviction } from './redis/eviction.ts';
+import { fitsNativeValue, nativeKeyOf } from './redis/native-keys.ts';
+import type { RedisData } from './redis/redis-data.ts';
 import {
   collectionOfContent,
   isCollection,
   isString,
   lifetimeOfEffect,
   patched,
-} from './redis/model/values.js';
-import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from './model/paged-string.js';
-import { workOfCopy, workOfPass, workOfPatch, workOfRemoval } from './model/replay-work.js';
-import { stagingOf } from './redis/replacement.js';
+} from './redis/model/values.ts';
+import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from './model/paged-string.ts';
+import { workOfCopy, workOfPass, workOfPatch, workOfRemoval } from './model/replay-work.ts';
+import { stagingOf } from './redis/replacement.ts';
 
 type RangeEdit = Extract<Edit, { readonly count: number }>;
 

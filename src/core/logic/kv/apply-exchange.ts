@@ -12,17 +12,17 @@ import {
   bytesOfText,
   textOfBytes,
   type ByteString,
-} from '../../base/codec/byte-string.js';
-import { REPLACEMENT_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.js';
-import type { Value } from './model/value.js';
-import type { Database } from './redis/database.js';
-import { copiedBytesOf } from './redis/directory/record.js';
-import type { Exchange, RedisValue } from './redis/model/effect.js';
-import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.js';
-import type { RedisData } from './redis/redis-data.js';
-import { keptNoteOf, KINDS_NOTE, stagingOf } from './redis/replacement.js';
-import type { Store } from './store.js';
-import { isString } from './redis/model/values.js';
+} from '../../base/codec/byte-string.ts';
+import { REPLACEMENT_DATABASE, TABLE_SWAP_LEVEL } from './model/format-constants.ts';
+import type { Value } from './model/value.ts';
+import type { Database } from './redis/database.ts';
+import { copiedBytesOf } from './redis/directory/record.ts';
+import type { Exchange, RedisValue } from './redis/model/effect.ts';
+import { bytesOfValue, fitsNativeValue, nativeKeyOf, valueOfBytes } from './redis/native-keys.ts';
+import type { RedisData } from './redis/redis-data.ts';
+import { keptNoteOf, KINDS_NOTE, stagingOf } from './redis/replacement.ts';
+import type { Store } from './store.ts';
+import { isString } from './redis/model/values.ts';
 
 /** The state that Redis effects change. */
 export interface EffectTarget {

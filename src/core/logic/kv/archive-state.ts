@@ -3,8 +3,8 @@
  * restored clusters know it too (Y11).
  */
 
-import type { KvStateMachine } from './kv-state-machine.js';
-import { storedSetting } from './redis/settings.js';
+import type { KvStateMachine } from './kv-state-machine.ts';
+import { storedSetting } from './redis/settings.ts';
 
 /** The `stampMs` of a restored state whose origin had stamps. Every real stamp is later. */
 export const INHERITED_STAMP_MS = 1;

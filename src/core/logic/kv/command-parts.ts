@@ -6,7 +6,7 @@
  * them, so an election or a crash leaves all of the command or nothing.
  */
 
-import type { EffectsCommand, PartCommand } from './operations/command.js';
+import type { EffectsCommand, PartCommand } from './operations/command.ts';
 
 export class CommandParts {
   #buffer: Uint8Array | undefined;

@@ -6,11 +6,11 @@
  * accidental differences, but does not resist an adversary.
  */
 
-import { ByteWriter } from '../../base/codec/byte-writer.js';
-import type { Field } from '../../base/codec/fields.js';
-import { operationReply } from './operations/reply-codec.js';
-import type { CommandReply, OperationReply } from './operations/command.js';
-import type { VersionedValue, Value } from './model/value.js';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import type { Field } from '../../base/codec/fields.ts';
+import { operationReply } from './operations/reply-codec.ts';
+import type { CommandReply, OperationReply } from './operations/command.ts';
+import type { VersionedValue, Value } from './model/value.ts';
 
 const PRIME_A = 0x85ebca6b;
 const PRIME_B = 0xc2b2ae35;

@@ -3,8 +3,8 @@
  * that neither a restart nor a new leader ends an alert. A restored cluster begins without them.
  */
 
-import type { KvStateMachine } from './kv-state-machine.js';
-import { storedSetting } from './redis/settings.js';
+import type { KvStateMachine } from './kv-state-machine.ts';
+import { storedSetting } from './redis/settings.ts';
 
 export const EXPECTATIONS = {
   /** `yes UNIX_MS` once a gateway has served, and `no UNIX_MS` after `omnikv redis --forget`. */

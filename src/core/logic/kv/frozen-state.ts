@@ -7,19 +7,19 @@
  * hold replies to requests whose effects the rows lack, and those writes would be lost.
  */
 
-import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
-import type { Configuration } from '../../base/membership.js';
-import type { AccessState } from './model/access.js';
-import type { Ticket } from './model/ticket.js';
-import { replySizeBytes } from './operations/replies.js';
-import type { FrozenRows, RowsPart } from './table/frozen-rows.js';
-import { RECORD_BYTES } from './model/record.js';
-import type { FrozenRedisData } from './redis/redis-data.js';
-import { fragmentsOf, type FragmentPart } from './redis/snapshot-fragments.js';
-import { redisParts, splitRedisPart, type RedisKeysPart } from './redis/snapshot-parts.js';
-import { ticketBytes } from './locks.js';
-import type { OneShot } from './one-shots.js';
-import type { Session } from './sessions.js';
+import { MAX_SNAPSHOT_TABLE_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../base/limits.ts';
+import type { Configuration } from '../../base/membership.ts';
+import type { AccessState } from './model/access.ts';
+import type { Ticket } from './model/ticket.ts';
+import { replySizeBytes } from './operations/replies.ts';
+import type { FrozenRows, RowsPart } from './table/frozen-rows.ts';
+import { RECORD_BYTES } from './model/record.ts';
+import type { FrozenRedisData } from './redis/redis-data.ts';
+import { fragmentsOf, type FragmentPart } from './redis/snapshot-fragments.ts';
+import { redisParts, splitRedisPart, type RedisKeysPart } from './redis/snapshot-parts.ts';
+import { ticketBytes } from './locks.ts';
+import type { OneShot } from './one-shots.ts';
+import type { Session } from './sessions.ts';
 
 /** The scalar fields of the state, which form the first part of a snapshot. */
 export interface StateHead {

@@ -3,40 +3,40 @@
  * queries on them. A ticket is one client's place in a lock's queue, as a holder or a waiter.
  */
 
-import { assert } from '../../base/assert.js';
-import { SlabCopies } from '../../base/codec/slab-copies.js';
-import type { Application, LogTime } from './application.js';
-import type { Digest } from './digest.js';
-import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.js';
-import { OperationExecutor } from './operation-executor.js';
+import { assert } from '../../base/assert.ts';
+import { SlabCopies } from '../../base/codec/slab-copies.ts';
+import type { Application, LogTime } from './application.ts';
+import type { Digest } from './digest.ts';
+import { redisEntryOf, wrongTypeOf } from './execute/shared-key-space.ts';
+import { OperationExecutor } from './operation-executor.ts';
 import {
   frozenKeys,
   type ContentPart,
   type FrozenContent,
   type FrozenTable,
   type StateHead,
-} from './frozen-state.js';
-import { Locks } from './locks.js';
-import { estimateMemory, tableBytes, type MemoryUse } from './memory-use.js';
-import { isVolatile, type SpaceUse, type KeyPool } from './model/eviction.js';
-import type { Expiry } from './model/expiry.js';
-import { HIGHEST_LEVEL, BASE_LEVEL } from './model/format-constants.js';
-import { RECORD_BYTES } from './model/record.js';
-import type { RowPage, RowRange, ScanRange, ScanResult } from './model/scan.js';
-import { NO_OBSERVER, type StateObserver } from './state-observer.js';
-import type { Ticket, TicketState } from './model/ticket.js';
-import type { VersionedValue } from './model/value.js';
-import type { Command, OperationReply } from './operations/command.js';
-import { keysOf, type ApplicationOperation, type Operation } from './operations/index.js';
-import { isMachineOperation } from './operations/machine.js';
-import type { WrongType } from './operations/replies.js';
-import { EffectApplier } from './apply-effects.js';
-import { policiesOf } from './redis/eviction.js';
-import { RedisData } from './redis/redis-data.js';
-import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.js';
-import { Store } from './store.js';
-import type { StringValue } from './model/paged-string.js';
-import { workOfCopy } from './model/replay-work.js';
+} from './frozen-state.ts';
+import { Locks } from './locks.ts';
+import { estimateMemory, tableBytes, type MemoryUse } from './memory-use.ts';
+import { isVolatile, type SpaceUse, type KeyPool } from './model/eviction.ts';
+import type { Expiry } from './model/expiry.ts';
+import { HIGHEST_LEVEL, BASE_LEVEL } from './model/format-constants.ts';
+import { RECORD_BYTES } from './model/record.ts';
+import type { RowPage, RowRange, ScanRange, ScanResult } from './model/scan.ts';
+import { NO_OBSERVER, type StateObserver } from './state-observer.ts';
+import type { Ticket, TicketState } from './model/ticket.ts';
+import type { VersionedValue } from './model/value.ts';
+import type { Command, OperationReply } from './operations/command.ts';
+import { keysOf, type ApplicationOperation, type Operation } from './operations/index.ts';
+import { isMachineOperation } from './operations/machine.ts';
+import type { WrongType } from './operations/replies.ts';
+import { EffectApplier } from './apply-effects.ts';
+import { policiesOf } from './redis/eviction.ts';
+import { RedisData } from './redis/redis-data.ts';
+import { loadRedisPart, redisParts, writeRedisPart } from './redis/snapshot-parts.ts';
+import { Store } from './store.ts';
+import type { StringValue } from './model/paged-string.ts';
+import { workOfCopy } from './model/replay-work.ts';
 
 /**
  * The approximate size of a free row (the slot of a deleted key) in a snapshot, from feature level

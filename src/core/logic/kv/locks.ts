@@ -7,13 +7,13 @@
  * index of the entry at which its ticket began to hold (B1).
  */
 
-import { compareKeys, utf8SizeBytes } from '../../base/codec/utf8.js';
-import { expiryOfTtl, isDue, NO_EXPIRY, type Expiry } from './model/expiry.js';
-import { MAX_TICKETS, TICKET_OVERHEAD_BYTES } from './model/format-constants.js';
-import { stateOfTicket, type Ticket, type TicketState } from './model/ticket.js';
-import type { ReplyTo } from './operations/index.js';
-import type { Acquire } from './operations/locks.js';
-import { ExpiryQueue } from './table/expiry-queue.js';
+import { compareKeys, utf8SizeBytes } from '../../base/codec/utf8.ts';
+import { expiryOfTtl, isDue, NO_EXPIRY, type Expiry } from './model/expiry.ts';
+import { MAX_TICKETS, TICKET_OVERHEAD_BYTES } from './model/format-constants.ts';
+import { stateOfTicket, type Ticket, type TicketState } from './model/ticket.ts';
+import type { ReplyTo } from './operations/index.ts';
+import type { Acquire } from './operations/locks.ts';
+import { ExpiryQueue } from './table/expiry-queue.ts';
 
 interface LiveTicket extends Ticket {
   expiry: Expiry;

@@ -5,10 +5,10 @@
  * A row is the numbered slot of the store that holds one key and its value.
  */
 
-import type { Locks } from './locks.js';
-import { expiryBytesOf, recordBytesOf } from './redis/directory/key-sizes.js';
-import type { RedisData } from './redis/redis-data.js';
-import type { Store } from './store.js';
+import type { Locks } from './locks.ts';
+import { expiryBytesOf, recordBytesOf } from './redis/directory/key-sizes.ts';
+import type { RedisData } from './redis/redis-data.ts';
+import type { Store } from './store.ts';
 
 /**
  * A row's fixed-size record, its slot in the hash table, its place in the key order and the space

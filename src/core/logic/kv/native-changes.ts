@@ -3,11 +3,11 @@
  * reports each key at most once, and a key that exists before and after keeps its row.
  */
 
-import { ENDLESS, type Lifetime } from './model/expiry.js';
-import { TABLE_SWAP_LEVEL } from './model/format-constants.js';
-import type { StringValue } from './model/paged-string.js';
-import { valueOfBytes } from './redis/native-keys.js';
-import type { Store } from './store.js';
+import { ENDLESS, type Lifetime } from './model/expiry.ts';
+import { TABLE_SWAP_LEVEL } from './model/format-constants.ts';
+import type { StringValue } from './model/paged-string.ts';
+import { valueOfBytes } from './redis/native-keys.ts';
+import type { Store } from './store.ts';
 
 type NativeChange =
   /** `value` is undefined if only the expiry has changed. */

@@ -9,9 +9,9 @@
  * Otherwise it may have been, so the request is reported as expired and not executed (K7).
  */
 
-import { assert } from '../../base/assert.js';
-import { MAX_ONE_SHOT_REPLY_BYTES } from './model/format-constants.js';
-import { replySizeBytes, type CommandReply, type OperationReply } from './operations/replies.js';
+import { assert } from '../../base/assert.ts';
+import { MAX_ONE_SHOT_REPLY_BYTES } from './model/format-constants.ts';
+import { replySizeBytes, type CommandReply, type OperationReply } from './operations/replies.ts';
 
 export interface OneShot {
   readonly index: number;

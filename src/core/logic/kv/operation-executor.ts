@@ -1,14 +1,14 @@
 /** Executes operations on the keys and locks, within the quota. */
 
-import { bytesOfText } from '../../base/codec/byte-string.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../base/limits.js';
-import { executeStatement } from './execute/execute-statement.js';
-import { executeTransaction } from './execute/execute-transaction.js';
-import { StoreOverlay } from './execute/store-overlay.js';
-import type { KeySpace } from './model/key-space.js';
-import { redisEntryOf, SharedKeySpace } from './execute/shared-key-space.js';
-import type { Locks } from './locks.js';
-import { KEY_OVERHEAD_BYTES } from './model/format-constants.js';
+import { bytesOfText } from '../../base/codec/byte-string.ts';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../base/limits.ts';
+import { executeStatement } from './execute/execute-statement.ts';
+import { executeTransaction } from './execute/execute-transaction.ts';
+import { StoreOverlay } from './execute/store-overlay.ts';
+import type { KeySpace } from './model/key-space.ts';
+import { redisEntryOf, SharedKeySpace } from './execute/shared-key-space.ts';
+import type { Locks } from './locks.ts';
+import { KEY_OVERHEAD_BYTES } from './model/format-constants.ts';
 import {
   keysOf,
   mayGrow,
@@ -16,12 +16,12 @@ import {
   type KeyOperation,
   type Operation,
   type Transaction,
-} from './operations/index.js';
-import type { OperationReply } from './operations/replies.js';
-import type { SetQuota } from './operations/set-quota.js';
-import { changePolicy } from './redis/eviction.js';
-import type { RedisData } from './redis/redis-data.js';
-import type { Store } from './store.js';
+} from './operations/index.ts';
+import type { OperationReply } from './operations/replies.ts';
+import type { SetQuota } from './operations/set-quota.ts';
+import { changePolicy } from './redis/eviction.ts';
+import type { RedisData } from './redis/redis-data.ts';
+import type { Store } from './store.ts';
 
 /** With this much of the quota left, an operation on one key fits without being measured. */
 const LARGEST_KEY_BYTES = KEY_OVERHEAD_BYTES + MAX_KEY_BYTES + MAX_VALUE_BYTES;

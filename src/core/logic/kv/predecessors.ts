@@ -10,8 +10,8 @@
  * could believe its successor, so releases up to 0.10.0 retire none either.
  */
 
-import type { RedisData } from './redis/redis-data.js';
-import { storedSetting } from './redis/settings.js';
+import type { RedisData } from './redis/redis-data.ts';
+import { storedSetting } from './redis/settings.ts';
 
 export const PREDECESSORS_SETTING = 'predecessors';
 export const CONTACTS_SETTING = 'predecessor-contacts';

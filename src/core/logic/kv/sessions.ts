@@ -9,9 +9,9 @@
  * affect that order.
  */
 
-import { assert } from '../../base/assert.js';
-import { valueMemoryBytes } from './model/heap-size.js';
-import { replySizeBytes, type CommandReply } from './operations/replies.js';
+import { assert } from '../../base/assert.ts';
+import { valueMemoryBytes } from './model/heap-size.ts';
+import { replySizeBytes, type CommandReply } from './operations/replies.ts';
 
 export interface Session {
   readonly id: number;

@@ -1,7 +1,7 @@
-import type { Effect } from './redis/model/effect.js';
-import type { Expiry } from './model/expiry.js';
-import type { StoredValue } from './model/paged-string.js';
-import type { TableDifference } from './table/table-difference.js';
+import type { Effect } from './redis/model/effect.ts';
+import type { Expiry } from './model/expiry.ts';
+import type { StoredValue } from './model/paged-string.ts';
+import type { TableDifference } from './table/table-difference.ts';
 
 /**
  * An observer is notified of puts, deletes and the progress of lock queues while an entry is being

@@ -1,24 +1,24 @@
 /** Compiles scripts, and runs them among read-only globals. */
 
-import { assert } from '../../base/assert.js';
-import { saysEngineLimit } from '../../base/error-texts.js';
-import { CJSON } from './codecs/cjson.js';
-import { CMSGPACK } from './codecs/cmsgpack.js';
-import { STRUCT } from './codecs/struct.js';
-import { compileChunk } from './compiler/compile.js';
-import { BASE, COROUTINE } from './library/base.js';
-import { type Members, readOnlyTableOf } from './library/define.js';
-import { BIT, mathLibrary } from './library/math.js';
-import { STRING } from './library/string.js';
-import { TABLE } from './library/table.js';
-import { call, protect } from './runtime/calls.js';
-import { type Meter, withMeter } from './runtime/meter.js';
-import { toText } from './runtime/numbers.js';
-import { environment } from './runtime/operators.js';
-import { running, type RunState } from './runtime/run-state.js';
-import { fail, LuaError, NATIVE_SITE, stack } from './runtime/stack.js';
-import { beforeZero } from './runtime/strings.js';
-import { firstOf, type LuaFunction, type LuaTable, type Value } from './runtime/values.js';
+import { assert } from '../../base/assert.ts';
+import { saysEngineLimit } from '../../base/error-texts.ts';
+import { CJSON } from './codecs/cjson.ts';
+import { CMSGPACK } from './codecs/cmsgpack.ts';
+import { STRUCT } from './codecs/struct.ts';
+import { compileChunk } from './compiler/compile.ts';
+import { BASE, COROUTINE } from './library/base.ts';
+import { type Members, readOnlyTableOf } from './library/define.ts';
+import { BIT, mathLibrary } from './library/math.ts';
+import { STRING } from './library/string.ts';
+import { TABLE } from './library/table.ts';
+import { call, protect } from './runtime/calls.ts';
+import { type Meter, withMeter } from './runtime/meter.ts';
+import { toText } from './runtime/numbers.ts';
+import { environment } from './runtime/operators.ts';
+import { running, type RunState } from './runtime/run-state.ts';
+import { fail, LuaError, NATIVE_SITE, stack } from './runtime/stack.ts';
+import { beforeZero } from './runtime/strings.ts';
+import { firstOf, type LuaFunction, type LuaTable, type Value } from './runtime/values.ts';
 
 export type Outcome<Success> =
   | { readonly kind: 'done'; readonly value: Success }

@@ -1,12 +1,12 @@
 /** Collects the checksums of the leader's dry run, until a record takes them into the log (F11). */
 
-import type { DryRunChecks } from '../kv/application.js';
+import type { DryRunChecks } from '../kv/application.ts';
 import {
   MAX_RECORDED_RESULTS,
   type RecordedChecks,
   type RecordedState,
-} from '../kv/operations/machine.js';
-import type { Checksums } from './repeater.js';
+} from '../kv/operations/machine.ts';
+import type { Checksums } from './repeater.ts';
 
 export interface CheckRecorderOptions {
   readonly revision: number;

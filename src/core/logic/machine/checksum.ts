@@ -6,8 +6,8 @@
  * differ in both after a restore, for example if it stores a constant in several places.
  */
 
-import { crc32 } from '../../base/codec/checksum.js';
-import { classOf } from './data-codec.js';
+import { crc32 } from '../../base/codec/checksum.ts';
+import { classOf } from './data-codec.ts';
 
 const SEED = {
   undefined: 1,

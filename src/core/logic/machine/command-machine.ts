@@ -1,8 +1,8 @@
 /** A machine with one function for each type of command, so that each has its own result type. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { isObject } from '../../base/json.js';
-import { defineMachine, type ApplyContext, type Machine } from './machine.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { isObject } from '../../base/json.ts';
+import { defineMachine, type ApplyContext, type Machine } from './machine.ts';
 
 /** The functions of a machine by the `type` of their command. Each follows the rules of `apply`. */
 export type Handlers<State> = Readonly<

@@ -8,7 +8,7 @@ import {
   COMPARED_STATE_BYTES_PER_SECOND,
   FIRST_COMPARED_COMMANDS,
   MAX_COMPARED_STATE_BYTES,
-} from '../../base/limits.js';
+} from '../../base/limits.ts';
 
 /** What a comparison costs besides the state, in characters. */
 const OVERHEAD = 1_024;

@@ -1,7 +1,7 @@
 /** The definition of a user's state machine. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { isMachineName } from '../kv/operations/machine.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { isMachineName } from '../kv/operations/machine.ts';
 
 /** What `apply` may know besides the state and the command. */
 export interface ApplyContext {

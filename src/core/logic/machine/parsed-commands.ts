@@ -3,8 +3,8 @@
  * repetition, and on its own state. Parsing is the main cost of a small command, and copying is cheaper.
  */
 
-import { Fifo } from '../../base/fifo.js';
-import { decodeData } from './data-codec.js';
+import { Fifo } from '../../base/fifo.ts';
+import { decodeData } from './data-codec.ts';
 
 /** A command that fails is never taken, so these two limits bound the memory. */
 const MAX_COUNT = 4_096;

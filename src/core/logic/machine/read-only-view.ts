@@ -9,8 +9,8 @@
  * The stored state of feature level 10 has no frozen object and no instance, so none of it is exposed.
  */
 
-import { classOf } from './data-codec.js';
-import { LEAVES } from './leaves.js';
+import { classOf } from './data-codec.ts';
+import { LEAVES } from './leaves.ts';
 
 type Collection = Map<unknown, unknown> & Set<unknown>;
 

@@ -7,12 +7,12 @@
  * twin lives on. It never runs a command that has thrown, and so needs no rollback.
  */
 
-import { checksumOf } from './checksum.js';
-import { ComparisonBudget, type CommandKind } from './comparison-budget.js';
-import { withLaterClock } from './later-clock.js';
-import type { Attempt, MachineState } from './machine-state.js';
-import type { AnyMachine, ApplyContext } from './machine.js';
-import { savedChecksum, savesAlike } from './saved-checksum.js';
+import { checksumOf } from './checksum.ts';
+import { ComparisonBudget, type CommandKind } from './comparison-budget.ts';
+import { withLaterClock } from './later-clock.ts';
+import type { Attempt, MachineState } from './machine-state.ts';
+import type { AnyMachine, ApplyContext } from './machine.ts';
+import { savedChecksum, savesAlike } from './saved-checksum.ts';
 
 /** The twin's clock is only a second ahead, because `apply` may also write a log of its own. */
 const LATER_MS = 1_001;

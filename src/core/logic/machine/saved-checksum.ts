@@ -1,8 +1,8 @@
 /** The checksum of a state, which covers what a snapshot would hold. */
 
-import { checksumOf } from './checksum.js';
-import { withLaterClock } from './later-clock.js';
-import type { AnyMachine } from './machine.js';
+import { checksumOf } from './checksum.ts';
+import { withLaterClock } from './later-clock.ts';
+import type { AnyMachine } from './machine.ts';
 
 /** This shift changes every field of a date, from the year to the millisecond. */
 export const FAR_LATER_MS = (((400 * 24 + 1) * 60 + 1) * 60 + 1) * 1_000 + 1;

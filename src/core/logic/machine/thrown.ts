@@ -1,11 +1,11 @@
 /** Carries what `apply` threw from the leader, through the log, to the caller of `submit`. */
 
-import { isObject } from '../../base/json.js';
-import { MAX_THROWN_LENGTH } from '../../base/limits.js';
-import type { MachineReply } from '../kv/operations/machine.js';
-import { decodeData, encodeData } from './data-codec.js';
-import { messageOf } from './machine-state.js';
-import type { ErrorClass } from './machine.js';
+import { isObject } from '../../base/json.ts';
+import { MAX_THROWN_LENGTH } from '../../base/limits.ts';
+import type { MachineReply } from '../kv/operations/machine.ts';
+import { decodeData, encodeData } from './data-codec.ts';
+import { messageOf } from './machine-state.ts';
+import type { ErrorClass } from './machine.ts';
 
 const BUILT_IN_CLASSES: readonly ErrorClass[] = [
   TypeError,

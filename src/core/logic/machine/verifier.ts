@@ -3,13 +3,13 @@
  * differs stops before it answers the command, serves a read or takes a snapshot (F11).
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { RecordedSuccess } from '../kv/operations/machine.js';
-import { checksumOf } from './checksum.js';
-import type { MachineCode } from './machine-code.js';
-import type { MachineState } from './machine-state.js';
-import type { AnyMachine } from './machine.js';
-import { savedChecksum } from './saved-checksum.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { RecordedSuccess } from '../kv/operations/machine.ts';
+import { checksumOf } from './checksum.ts';
+import type { MachineCode } from './machine-code.ts';
+import type { MachineState } from './machine-state.ts';
+import type { AnyMachine } from './machine.ts';
+import { savedChecksum } from './saved-checksum.ts';
 
 const WAYS_ON = [
   'If the code has changed by mistake, start the node with the old code.',

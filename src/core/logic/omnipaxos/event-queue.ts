@@ -6,8 +6,8 @@
  * last change of leader or configuration.
  */
 
-import { KEPT_EVENTS } from '../../base/limits.js';
-import type { ProtocolEvent } from './roles/protocol-context.js';
+import { KEPT_EVENTS } from '../../base/limits.ts';
+import type { ProtocolEvent } from './roles/protocol-context.ts';
 
 export class EventQueue {
   #events: ProtocolEvent[] = [];

@@ -12,8 +12,8 @@
  * miss a quorum, and so may lose decided entries (Z27).
  */
 
-import { meetsEveryQuorum, type Configuration } from '../../base/membership.js';
-import type { ConfigurationId, Pid } from './model/ballot.js';
+import { meetsEveryQuorum, type Configuration } from '../../base/membership.ts';
+import type { ConfigurationId, Pid } from './model/ballot.ts';
 
 export class Narrowing {
   /** The last survivors that this server has accepted. It keeps them after the narrowing ends. */

@@ -6,12 +6,12 @@
  * rejecting a change has its own error id.
  */
 
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
-import { MAX_PID } from '../../base/limits.js';
-import { membershipOf, type Configuration, type FlexibleQuorum } from '../../base/membership.js';
-import type { LogIndex, Pid } from './model/ballot.js';
-import { isSameSet } from './narrowing.js';
-import type { StopSign } from './model/stop-sign.js';
+import { OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { MAX_PID } from '../../base/limits.ts';
+import { membershipOf, type Configuration, type FlexibleQuorum } from '../../base/membership.ts';
+import type { LogIndex, Pid } from './model/ballot.ts';
+import { isSameSet } from './narrowing.ts';
+import type { StopSign } from './model/stop-sign.ts';
 
 /** The argument of `reconfigure`. */
 export interface NextMembers {

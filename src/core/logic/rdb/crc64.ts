@@ -1,7 +1,7 @@
 /** The checksum of RDB: the reflected CRC-64 with the Jones polynomial, in two halves of 32 bits. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { littleEndian } from './encode.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { littleEndian } from './encode.ts';
 
 const POLYNOMIAL_HIGH = 0x95ac9329;
 const POLYNOMIAL_LOW = 0xac4bc9b5;

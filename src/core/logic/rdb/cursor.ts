@@ -8,9 +8,9 @@ import {
   fastViewOf,
   readByteString,
   type ByteString,
-} from '../../base/codec/byte-string.js';
-import { check, TruncatedError, type Meter } from './format.js';
-import { decompress } from './lzf.js';
+} from '../../base/codec/byte-string.ts';
+import { check, TruncatedError, type Meter } from './format.ts';
+import { decompress } from './lzf.ts';
 
 export interface ByteSource {
   readonly sizeBytes: number;

@@ -1,7 +1,7 @@
 /** Encodes the numbers and strings of RDB. */
 
-import { readByteString, type ByteString } from '../../base/codec/byte-string.js';
-import { idOf, type StreamId } from '../kv/redis/stream/id.js';
+import { readByteString, type ByteString } from '../../base/codec/byte-string.ts';
+import { idOf, type StreamId } from '../kv/redis/stream/id.ts';
 
 const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,9})$/;
 const SCRATCH = new Uint8Array(8);

@@ -3,10 +3,10 @@
  * input as hostile. A collection enters and leaves it as the edits that build it.
  */
 
-export { MalformedError, TruncatedError, UnknownEncodingError } from './format.js';
-export { LISTPACK_FORMS, type ListpackForm } from './packed.js';
-export { librariesInPayload, openPayload, sealPayload } from './payload.js';
-export { FileReader, verifyChecksum, type FileRecord, type KeyRecord } from './read-file.js';
-export type { ValuePart } from './read-value.js';
-export { databaseRecord, expiryRecord, fileHead, libraryRecord, sealFile } from './write-file.js';
-export { ValueWriter } from './write-value.js';
+export { MalformedError, TruncatedError, UnknownEncodingError } from './format.ts';
+export { LISTPACK_FORMS, type ListpackForm } from './packed.ts';
+export { librariesInPayload, openPayload, sealPayload } from './payload.ts';
+export { FileReader, verifyChecksum, type FileRecord, type KeyRecord } from './read-file.ts';
+export type { ValuePart } from './read-value.ts';
+export { databaseRecord, expiryRecord, fileHead, libraryRecord, sealFile } from './write-file.ts';
+export { ValueWriter } from './write-value.ts';

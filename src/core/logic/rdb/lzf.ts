@@ -1,6 +1,6 @@
 /** Decompresses LZF, with which Redis stores strings of more than 20 bytes. */
 
-import { check, type Meter } from './format.js';
+import { check, type Meter } from './format.ts';
 
 /** Three bytes of input yield at most 264 bytes. */
 const MAX_RATIO = 88;

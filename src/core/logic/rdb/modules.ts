@@ -1,7 +1,7 @@
 /** Skips the data of Redis modules, which tags each of its parts with a type. */
 
-import type { Cursor } from './cursor.js';
-import { check } from './format.js';
+import type { Cursor } from './cursor.ts';
+import { check } from './format.ts';
 
 const NAME_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const TAG = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;

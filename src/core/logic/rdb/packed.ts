@@ -1,9 +1,9 @@
 /** The containers in which Redis packs the elements of a small collection into one string. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Cursor } from './cursor.js';
-import { byte, encodeInt64, littleEndian } from './encode.js';
-import { check, MalformedError } from './format.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { Cursor } from './cursor.ts';
+import { byte, encodeInt64, littleEndian } from './encode.ts';
+import { check, MalformedError } from './format.ts';
 
 /** A container stores some strings of digits as integers. */
 export type Element = ByteString | number | bigint;

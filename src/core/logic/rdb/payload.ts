@@ -1,10 +1,10 @@
 /** The payload of DUMP and RESTORE: a type, a value, the version of the format, and a checksum. */
 
-import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
-import { MAX_LIBRARY_BYTES } from '../../base/limits.js';
-import { Crc64 } from './crc64.js';
-import { Cursor } from './cursor.js';
-import { littleEndian } from './encode.js';
+import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_LIBRARY_BYTES } from '../../base/limits.ts';
+import { Crc64 } from './crc64.ts';
+import { Cursor } from './cursor.ts';
+import { littleEndian } from './encode.ts';
 import {
   check,
   CHECKSUM_BYTES,
@@ -12,10 +12,10 @@ import {
   OPCODE,
   writtenVersion,
   type Meter,
-} from './format.js';
-import { skipKeyMetadata } from './modules.js';
-import { readValue, type ValuePart } from './read-value.js';
-import { ValueInput } from './value-input.js';
+} from './format.ts';
+import { skipKeyMetadata } from './modules.ts';
+import { readValue, type ValuePart } from './read-value.ts';
+import { ValueInput } from './value-input.ts';
 
 export interface Payload {
   readonly parts: Iterable<ValuePart>;

@@ -1,10 +1,10 @@
 /** Reads the records of an RDB file, such as Redis's dump.rdb. */
 
-import { readByteString, type ByteString } from '../../base/codec/byte-string.js';
-import { MAX_LIBRARY_BYTES } from '../../base/limits.js';
-import { MAX_REDIS_KEY_BYTES } from '../kv/model/format-constants.js';
-import { Crc64 } from './crc64.js';
-import { Cursor, type ByteSource, type Oversized } from './cursor.js';
+import { readByteString, type ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_LIBRARY_BYTES } from '../../base/limits.ts';
+import { MAX_REDIS_KEY_BYTES } from '../kv/model/format-constants.ts';
+import { Crc64 } from './crc64.ts';
+import { Cursor, type ByteSource, type Oversized } from './cursor.ts';
 import {
   check,
   CHECKSUM_BYTES,
@@ -12,11 +12,11 @@ import {
   OPCODE,
   UnknownEncodingError,
   UNMETERED,
-} from './format.js';
-import { skipKeyMetadata, skipModuleData } from './modules.js';
-import { readerOf, readValue, type ValuePart } from './read-value.js';
-import { skipValue } from './skip-value.js';
-import { ValueInput, type Origin } from './value-input.js';
+} from './format.ts';
+import { skipKeyMetadata, skipModuleData } from './modules.ts';
+import { readerOf, readValue, type ValuePart } from './read-value.ts';
+import { skipValue } from './skip-value.ts';
+import { ValueInput, type Origin } from './value-input.ts';
 
 export interface KeyRecord {
   readonly kind: 'key';

@@ -8,16 +8,16 @@
  * 5. Redis 8.8: the pending entries that XNACK has released.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { MAX_STREAM_ENTRY_BYTES } from '../kv/model/format-constants.js';
-import type { Pending, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.js';
-import { packEntry, type StreamEntry } from '../kv/redis/stream/entry.js';
-import { ID_BYTES, idOf, MIN_ID, type StreamId } from '../kv/redis/stream/id.js';
-import type { Cursor } from './cursor.js';
-import { halvesOf } from './encode.js';
-import { check, ENTRY_HAS_SAME_FIELDS, ENTRY_IS_DELETED } from './format.js';
-import { listpack, nextElement, nextInteger, type Elements } from './packed.js';
-import type { ValueInput } from './value-input.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_STREAM_ENTRY_BYTES } from '../kv/model/format-constants.ts';
+import type { Pending, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.ts';
+import { packEntry, type StreamEntry } from '../kv/redis/stream/entry.ts';
+import { ID_BYTES, idOf, MIN_ID, type StreamId } from '../kv/redis/stream/id.ts';
+import type { Cursor } from './cursor.ts';
+import { halvesOf } from './encode.ts';
+import { check, ENTRY_HAS_SAME_FIELDS, ENTRY_IS_DELETED } from './format.ts';
+import { listpack, nextElement, nextInteger, type Elements } from './packed.ts';
+import type { ValueInput } from './value-input.ts';
 
 type Edits = Generator<StreamEdit, void>;
 type Delivery = Pick<Pending, 'deliveredMs' | 'deliveryCount'>;

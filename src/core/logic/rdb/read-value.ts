@@ -1,16 +1,16 @@
 /** Reads a value in any of Redis's encodings, as a string or as the edits that build a collection. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { expiryOfTtl } from '../kv/model/expiry.js';
-import { MAX_FIELD_UNIX_MS } from '../kv/model/format-constants.js';
-import type { Edit } from '../kv/redis/model/effect.js';
-import type { Cursor } from './cursor.js';
-import { check, TYPE, UnknownEncodingError } from './format.js';
-import { skipModuleData } from './modules.js';
-import { intset, listpack, nextElement, nextInteger, ziplist, zipmap } from './packed.js';
-import type { Element, Elements } from './packed.js';
-import { readStream } from './read-stream.js';
-import type { ValueInput } from './value-input.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { expiryOfTtl } from '../kv/model/expiry.ts';
+import { MAX_FIELD_UNIX_MS } from '../kv/model/format-constants.ts';
+import type { Edit } from '../kv/redis/model/effect.ts';
+import type { Cursor } from './cursor.ts';
+import { check, TYPE, UnknownEncodingError } from './format.ts';
+import { skipModuleData } from './modules.ts';
+import { intset, listpack, nextElement, nextInteger, ziplist, zipmap } from './packed.ts';
+import type { Element, Elements } from './packed.ts';
+import { readStream } from './read-stream.ts';
+import type { ValueInput } from './value-input.ts';
 
 /** A string is one part. A collection may have none, if all its elements have expired. */
 export type ValuePart = ByteString | Edit;

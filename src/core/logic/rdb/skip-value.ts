@@ -1,8 +1,8 @@
 /** Finds the end of a value without decoding it, so that one invalid key does not hide the later ones. */
 
-import { ID_BYTES } from '../kv/redis/stream/id.js';
-import type { Cursor } from './cursor.js';
-import { MalformedError, TYPE } from './format.js';
+import { ID_BYTES } from '../kv/redis/stream/id.ts';
+import type { Cursor } from './cursor.ts';
+import { MalformedError, TYPE } from './format.ts';
 
 type Skip = (cursor: Cursor) => void;
 

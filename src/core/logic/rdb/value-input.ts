@@ -1,13 +1,13 @@
 /** The state of reading one value: its bytes, and what omnikv cannot store of it. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
 import {
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
   MAX_STREAM_ENTRY_BYTES,
-} from '../kv/model/format-constants.js';
-import { Cursor } from './cursor.js';
-import type { Element, Elements } from './packed.js';
+} from '../kv/model/format-constants.ts';
+import { Cursor } from './cursor.ts';
+import type { Element, Elements } from './packed.ts';
 
 /** What the values of one file or payload share. */
 export interface Origin {

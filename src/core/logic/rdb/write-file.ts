@@ -1,9 +1,9 @@
 /** Writes the records that surround the values in an RDB file. */
 
-import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.js';
-import { Crc64 } from './crc64.js';
-import { byte, encodeLength, encodeString, littleEndian } from './encode.js';
-import { OPCODE, writtenVersion } from './format.js';
+import { arrayOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import { Crc64 } from './crc64.ts';
+import { byte, encodeLength, encodeString, littleEndian } from './encode.ts';
+import { OPCODE, writtenVersion } from './format.ts';
 
 /** Returns the bytes that begin a file, which was created at this Unix time. */
 export function fileHead(nowMs: number, hasFieldTtls = false): ByteString {

@@ -1,12 +1,12 @@
 /** Writes a stream in the encoding of Redis 7.0. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Consumer, Group, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.js';
-import { idOfEntry, itemsOfEntry, type StreamEntry } from '../kv/redis/stream/entry.js';
-import { MIN_ID, type StreamId } from '../kv/redis/stream/id.js';
-import { encodeLength, encodeString, halvesOf, littleEndian } from './encode.js';
-import { ENTRY_HAS_SAME_FIELDS, UNMETERED, type Meter } from './format.js';
-import { encodeListpack, type ChooseForm, type Element } from './packed.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { Consumer, Group, StreamCounters, StreamEdit } from '../kv/redis/stream/edit.ts';
+import { idOfEntry, itemsOfEntry, type StreamEntry } from '../kv/redis/stream/entry.ts';
+import { MIN_ID, type StreamId } from '../kv/redis/stream/id.ts';
+import { encodeLength, encodeString, halvesOf, littleEndian } from './encode.ts';
+import { ENTRY_HAS_SAME_FIELDS, UNMETERED, type Meter } from './format.ts';
+import { encodeListpack, type ChooseForm, type Element } from './packed.ts';
 
 export interface WriteOptions {
   /** Counts the work of packing a stream. All other work is proportional to the writes. */

@@ -1,14 +1,14 @@
 /** Writes a value in the plainest encoding that Redis has for its type. Redis packs it when it loads it. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Lifetime } from '../kv/model/expiry.js';
-import { MAX_FIELD_UNIX_MS } from '../kv/model/format-constants.js';
-import type { CollectionType } from '../kv/redis/model/effect.js';
-import type { StreamEdit } from '../kv/redis/stream/edit.js';
-import { byte, encodeDouble, encodeLength, encodeString, littleEndian } from './encode.js';
-import { TYPE } from './format.js';
-import type { ValuePart } from './read-value.js';
-import { StreamWriter, type WriteOptions } from './write-stream.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { Lifetime } from '../kv/model/expiry.ts';
+import { MAX_FIELD_UNIX_MS } from '../kv/model/format-constants.ts';
+import type { CollectionType } from '../kv/redis/model/effect.ts';
+import type { StreamEdit } from '../kv/redis/stream/edit.ts';
+import { byte, encodeDouble, encodeLength, encodeString, littleEndian } from './encode.ts';
+import { TYPE } from './format.ts';
+import type { ValuePart } from './read-value.ts';
+import { StreamWriter, type WriteOptions } from './write-stream.ts';
 
 type ValueType = CollectionType | 'string';
 

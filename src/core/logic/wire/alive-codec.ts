@@ -4,8 +4,8 @@
  * that bytes are arriving.
  */
 
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
 
 const MAX_BODY_BYTES = 8;
 

@@ -6,11 +6,11 @@
  *     announcement: address | 1 if the sender reports that it has caught up, otherwise 0
  */
 
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
-import { bool, record } from '../../base/codec/fields.js';
-import { addressField } from '../kv/model/access.js';
-import { MAX_HANDSHAKE_BYTES } from '../../base/limits.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
+import { bool, record } from '../../base/codec/fields.ts';
+import { addressField } from '../kv/model/access.ts';
+import { MAX_HANDSHAKE_BYTES } from '../../base/limits.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
 
 export interface Announcement {
   readonly address: string;

@@ -1,7 +1,7 @@
 /** Sums up several archives so that a healthy one never hides another (Y38). */
 
-import { ARCHIVE_WARNING_MS } from '../../base/limits.js';
-import type { ReportedArchive } from './node-status.js';
+import { ARCHIVE_WARNING_MS } from '../../base/limits.ts';
+import type { ReportedArchive } from './node-status.ts';
 
 /** An archive that has never been complete counts as behind since its archiver fell silent. */
 export function lagOf({ ageMs, reportAgeMs }: ReportedArchive): number {

@@ -3,12 +3,12 @@
  * which an operation carries now or later, such as the hash of a password, never reaches a log (N54).
  */
 
-import { unreachable } from '../../base/assert.js';
-import type { AuditDetails, AuditEntry } from '../../base/audit.js';
-import { prefixesOf, type Offer, type UserOffer } from '../kv/model/access.js';
-import type { AccessChange } from '../kv/operations/access.js';
-import type { Operation } from '../kv/operations/index.js';
-import type { SetQuota } from '../kv/operations/set-quota.js';
+import { unreachable } from '../../base/assert.ts';
+import type { AuditDetails, AuditEntry } from '../../base/audit.ts';
+import { prefixesOf, type Offer, type UserOffer } from '../kv/model/access.ts';
+import type { AccessChange } from '../kv/operations/access.ts';
+import type { Operation } from '../kv/operations/index.ts';
+import type { SetQuota } from '../kv/operations/set-quota.ts';
 
 /** Returns undefined for an operation on data. The leader audits Redis commands as it executes them. */
 export function auditOfOperation(operation: Operation): AuditEntry | undefined {

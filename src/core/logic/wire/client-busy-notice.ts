@@ -3,7 +3,7 @@
  * is a `redisPart` with the id 0, which no request has. Its `nextId` is the leader's id.
  */
 
-import type { ServerReply } from './client-messages.js';
+import type { ServerReply } from './client-messages.ts';
 
 export interface ClientBusyNotice {
   readonly leader: number;

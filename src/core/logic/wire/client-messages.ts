@@ -6,18 +6,18 @@
  * request.
  */
 
-import type { TrafficNotice } from './client-traffic.js';
-import type { ArchiveLocation, AssertionNotice, GatewayNotice } from './node-status.js';
-import type { KeptFlushes } from './kept-flushes.js';
-import type { ErrorId } from '../../base/errors.js';
-import type { ClientCommand, CommandReply } from '../kv/operations/command.js';
-import type { VersionedValue } from '../kv/model/value.js';
-import type { FlexibleQuorum } from '../../base/membership.js';
-import type { CertificateAccess, Offer, User } from '../kv/model/access.js';
-import type { AuthorityState } from '../kv/model/authority.js';
-import type { KeySelector } from '../kv/model/change.js';
-import type { RowPage, RowRange, ScanRange } from '../kv/model/scan.js';
-import type { Ticket, TicketState } from '../kv/model/ticket.js';
+import type { TrafficNotice } from './client-traffic.ts';
+import type { ArchiveLocation, AssertionNotice, GatewayNotice } from './node-status.ts';
+import type { KeptFlushes } from './kept-flushes.ts';
+import type { ErrorId } from '../../base/errors.ts';
+import type { ClientCommand, CommandReply } from '../kv/operations/command.ts';
+import type { VersionedValue } from '../kv/model/value.ts';
+import type { FlexibleQuorum } from '../../base/membership.ts';
+import type { CertificateAccess, Offer, User } from '../kv/model/access.ts';
+import type { AuthorityState } from '../kv/model/authority.ts';
+import type { KeySelector } from '../kv/model/change.ts';
+import type { RowPage, RowRange, ScanRange } from '../kv/model/scan.ts';
+import type { Ticket, TicketState } from '../kv/model/ticket.ts';
 
 export type Consistency = 'linearizable' | 'local';
 

@@ -3,7 +3,7 @@
  * which no request has. Clients that do not know receipts take it as a sign of life, and drop it.
  */
 
-import type { ServerReply } from './client-messages.js';
+import type { ServerReply } from './client-messages.ts';
 
 export const RECEIPT: ServerReply = { id: 0, body: { kind: 'pong' } };
 

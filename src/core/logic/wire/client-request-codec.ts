@@ -10,33 +10,33 @@
  * certificate and encodes it again.
  */
 
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../base/codec/byte-writer.js';
-import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.ts';
 import {
   decodeAll,
   decodeEach,
   type Decoded,
   type ProtocolError,
-} from '../../base/codec/decoded.js';
+} from '../../base/codec/decoded.ts';
 import {
   isSlabSized,
   SLAB_VIEWS,
   SlabCopies,
   withLargeViews,
-} from '../../base/codec/slab-copies.js';
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../../base/limits.js';
-import type { ClientRequest, ClientRequestBody } from './client-messages.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
-import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
+} from '../../base/codec/slab-copies.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../../base/limits.ts';
+import type { ClientRequest, ClientRequestBody } from './client-messages.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.ts';
 import {
   isHandledBy,
   isRedisRequest,
   REQUESTS,
   type RequestFor,
   type RequestSpec,
-} from './requests.js';
+} from './requests.ts';
 
 /** Precedes the code if the node may relay the request to the leader (X7). */
 const RELAYABLE = 8;

@@ -1,7 +1,7 @@
 /** The busiest Redis clients, as gateways report them in the request `gatewayConnections`. */
 
-import { list, optional, record, text, uint } from '../../base/codec/fields.js';
-import { REPORTED_BUSY_CLIENTS } from '../../base/limits.js';
+import { list, optional, record, text, uint } from '../../base/codec/fields.ts';
+import { REPORTED_BUSY_CLIENTS } from '../../base/limits.ts';
 
 /** A longer name of a client is cut off. */
 export const MAX_CLIENT_LABEL_BYTES = 128;

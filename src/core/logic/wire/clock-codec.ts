@@ -9,9 +9,9 @@
  *     cover:  decided index | 0, or 1 | log time | Unix time
  */
 
-import { bool, oneOf, optional, record, uint, type Field } from '../../base/codec/fields.js';
-import type { Ballot } from '../omnipaxos/model/ballot.js';
-import { ballot } from './peer-codec.js';
+import { bool, oneOf, optional, record, uint, type Field } from '../../base/codec/fields.ts';
+import type { Ballot } from '../omnipaxos/model/ballot.ts';
+import { ballot } from './peer-codec.ts';
 
 /** A reading of the clock that the leader of `ballot` keeps. */
 export interface LeaderReading {

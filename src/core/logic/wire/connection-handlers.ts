@@ -3,8 +3,8 @@
  * published types do not depend on the transport.
  */
 
-import type { OmnikvError } from '../../base/errors.js';
-import type { ServerReply } from './client-messages.js';
+import type { OmnikvError } from '../../base/errors.ts';
+import type { ServerReply } from './client-messages.ts';
 
 export interface NodeHello {
   /** The node that answered. Only a connection over a socket reports it. */

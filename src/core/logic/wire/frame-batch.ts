@@ -6,7 +6,7 @@
  * gets a frame of its own. If an item cannot be encoded, the items before it are not affected.
  */
 
-import type { ByteWriter } from '../../base/codec/byte-writer.js';
+import type { ByteWriter } from '../../base/codec/byte-writer.ts';
 import {
   beginFrame,
   endFrame,
@@ -14,7 +14,7 @@ import {
   FRAME_TRAILER_BYTES,
   frameBodyBytes,
   type FrameKind,
-} from './frame.js';
+} from './frame.ts';
 
 /** Both ends enforce this limit, which bounds the work that one frame can cause a server (R1). */
 export const MAX_ITEMS_PER_FRAME = 1_024;

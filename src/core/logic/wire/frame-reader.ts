@@ -12,18 +12,18 @@
  * the work stays linear. Bytes that have been returned are never overwritten.
  */
 
-import { crc32OfRange } from '../../base/codec/checksum.js';
-import { readU32 } from '../../base/codec/fixed-width.js';
-import type { ProtocolError } from '../../base/codec/decoded.js';
-import { protocolError } from '../../base/codec/decoded.js';
-import type { FrameKind } from './frame.js';
+import { crc32OfRange } from '../../base/codec/checksum.ts';
+import { readU32 } from '../../base/codec/fixed-width.ts';
+import type { ProtocolError } from '../../base/codec/decoded.ts';
+import { protocolError } from '../../base/codec/decoded.ts';
+import type { FrameKind } from './frame.ts';
 import {
   FRAME_HEADER_BYTES,
   FRAME_MAGIC,
   FRAME_TRAILER_BYTES,
   FRAME_VERSION,
   isFrameKind,
-} from './frame.js';
+} from './frame.ts';
 
 export type FrameResult =
   | { readonly kind: 'frame'; readonly frameKind: FrameKind; readonly body: Uint8Array }

@@ -11,10 +11,10 @@
  * `endFrame` fills in the header and the trailer.
  */
 
-import { assert } from '../../base/assert.js';
-import { ByteWriter } from '../../base/codec/byte-writer.js';
-import { writeU32 } from '../../base/codec/fixed-width.js';
-import { crc32OfRange, joinCrc32 } from '../../base/codec/checksum.js';
+import { assert } from '../../base/assert.ts';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { writeU32 } from '../../base/codec/fixed-width.ts';
+import { crc32OfRange, joinCrc32 } from '../../base/codec/checksum.ts';
 
 export const FRAME_MAGIC = 0x4b4f; // "OK" in the stream
 export const FRAME_VERSION = 1;

@@ -1,7 +1,7 @@
 /** The bytes of the requests `gatewayReport` and `gatewayAssertions`. */
 
-import { oneOf, optional, record, text, uint } from '../../base/codec/fields.js';
-import type { AssertionNotice, GatewayNotice, GatewayReport } from './node-status.js';
+import { oneOf, optional, record, text, uint } from '../../base/codec/fields.ts';
+import type { AssertionNotice, GatewayNotice, GatewayReport } from './node-status.ts';
 
 const report = record<Omit<GatewayReport, 'assertionFailureCount' | 'issuer'>>({
   state: oneOf({ ready: 1, noQuorum: 2, waiting: 3 }, 'state of a gateway'),

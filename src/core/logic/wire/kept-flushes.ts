@@ -9,9 +9,9 @@ import {
   text,
   uint,
   type Field,
-} from '../../base/codec/fields.js';
-import { MAX_RECORDED_CHANGES, MAX_RECORDED_TEXT_LENGTH } from '../../base/limits.js';
-import { REDIS_DATABASES } from '../kv/model/format-constants.js';
+} from '../../base/codec/fields.ts';
+import { MAX_RECORDED_CHANGES, MAX_RECORDED_TEXT_LENGTH } from '../../base/limits.ts';
+import { REDIS_DATABASES } from '../kv/model/format-constants.ts';
 
 /**
  * Why a node lacks the state before a flush. `disk`: it exceeded a tenth of the spare disk space.

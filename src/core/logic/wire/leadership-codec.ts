@@ -1,8 +1,8 @@
 /** The fields with which a client confirms its reads itself (Q8). */
 
-import { list, pid, record, text, uint } from '../../base/codec/fields.js';
-import { MAX_LISTED_NODES } from '../kv/model/format-constants.js';
-import type { Leadership } from './client-messages.js';
+import { list, pid, record, text, uint } from '../../base/codec/fields.ts';
+import { MAX_LISTED_NODES } from '../kv/model/format-constants.ts';
+import type { Leadership } from './client-messages.ts';
 
 /** Four integers of up to 16 digits, and their separators. */
 export const ballotText = text(80, 'ballot');

@@ -5,9 +5,9 @@
  *     login claim: the name
  */
 
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
-import { MAX_CLAIMED_LOGIN_BYTES, MAX_HANDSHAKE_BYTES } from '../../base/limits.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
+import { MAX_CLAIMED_LOGIN_BYTES, MAX_HANDSHAKE_BYTES } from '../../base/limits.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
 
 /** A longer name is cut off between two characters, so that it never costs the connection. */
 export function encodeLoginClaim(login: string): Uint8Array {

@@ -10,8 +10,8 @@ import {
   renderAdvice,
   UPGRADE_NODES,
   type Advice,
-} from '../../base/advice/index.js';
-import { formatDuration } from '../../base/text.js';
+} from '../../base/advice/index.ts';
+import { formatDuration } from '../../base/text.ts';
 
 export interface MemoryLimit {
   readonly name: 'heap' | 'memory';

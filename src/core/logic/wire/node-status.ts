@@ -3,13 +3,13 @@
  * may be added but never removed. Ballots are formatted as human-readable strings.
  */
 
-import type { Predecessor } from '../kv/predecessors.js';
-import type { ReportedTraffic } from './client-traffic.js';
-import type { ReplacementStatus } from '../kv/redis/replacement.js';
-import type { Configuration } from '../../base/membership.js';
-import type { DiskFault } from './disk-fault.js';
-import type { LinkFault } from './link-fault.js';
-import type { NodeCondition } from './node-conditions.js';
+import type { Predecessor } from '../kv/predecessors.ts';
+import type { ReportedTraffic } from './client-traffic.ts';
+import type { ReplacementStatus } from '../kv/redis/replacement.ts';
+import type { Configuration } from '../../base/membership.ts';
+import type { DiskFault } from './disk-fault.ts';
+import type { LinkFault } from './link-fault.ts';
+import type { NodeCondition } from './node-conditions.ts';
 
 export interface NodeStatus {
   readonly pid: number;

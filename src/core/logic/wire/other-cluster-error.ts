@@ -1,4 +1,4 @@
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError } from '../../base/errors.ts';
 
 /**
  * A connection has failed because a node of another omnikv cluster has answered. That cluster may have

@@ -1,7 +1,7 @@
 /** Consecutive log entries as one byte string, in which a node sends them and an archive stores them. */
 
-import { ByteWriter } from '../../base/codec/byte-writer.js';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 
 export function packEntries(entries: readonly Uint8Array[]): Uint8Array {
   const sizeBytes = entries.reduce((sum, entry) => sum + entry.length + 4, 0);

@@ -18,16 +18,16 @@
  * of their message.
  */
 
-import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../../base/limits.js';
-import type { Ballot, Pid } from '../omnipaxos/model/ballot.js';
-import type { LogSlice, LogSummary, Message, MessageBody } from '../omnipaxos/model/messages.js';
-import type { EntryComparison } from '../omnipaxos/model/options.js';
-import { hasEqualBytes } from '../../base/bytes.js';
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../base/codec/byte-writer.js';
-import { crc32 } from '../../base/codec/checksum.js';
-import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
+import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../../base/limits.ts';
+import type { Ballot, Pid } from '../omnipaxos/model/ballot.ts';
+import type { LogSlice, LogSummary, Message, MessageBody } from '../omnipaxos/model/messages.ts';
+import type { EntryComparison } from '../omnipaxos/model/options.ts';
+import { hasEqualBytes } from '../../base/bytes.ts';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { crc32 } from '../../base/codec/checksum.ts';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.ts';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 import {
   bool,
   list,
@@ -38,8 +38,8 @@ import {
   uint,
   type Field,
   type Fields,
-} from '../../base/codec/fields.js';
-import { beginFrame, endFrame, FRAME_KIND, type CheckedTail } from './frame.js';
+} from '../../base/codec/fields.ts';
+import { beginFrame, endFrame, FRAME_KIND, type CheckedTail } from './frame.ts';
 
 type Body = MessageBody<Uint8Array>;
 type Kind = Body['kind'];

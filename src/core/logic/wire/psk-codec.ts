@@ -6,13 +6,13 @@
  *              1 | error id | message | number of suggestions | suggestions
  */
 
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import { notKnown } from '../../base/codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.js';
-import { isErrorId, OmnikvError } from '../../base/errors.js';
-import { MAX_PSK_FRAME_BYTES } from '../../base/limits.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import { notKnown } from '../../base/codec/decode-failure.ts';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.ts';
+import { isErrorId, OmnikvError } from '../../base/errors.ts';
+import { MAX_PSK_FRAME_BYTES } from '../../base/limits.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
 
 const REPLY = { payload: 0, error: 1 } as const;
 const MAX_SUGGESTIONS = 8;

@@ -22,23 +22,23 @@ import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_REDIS_FRAME_BYTES,
   MAX_SENT_CHUNK_BYTES,
-} from '../../base/limits.js';
-import type { ClientRequest, ServerReply } from './client-messages.js';
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../base/codec/byte-writer.js';
+} from '../../base/limits.ts';
+import type { ClientRequest, ServerReply } from './client-messages.ts';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../base/codec/byte-writer.ts';
 import {
   isReplicaRequest,
   readRequest,
   writeRequest,
   type ReplicaRequest,
-} from './client-request-codec.js';
-import { clockMessageField, type ClockMessage } from './clock-codec.js';
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
-import { oneOf } from '../../base/codec/fields.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
-import { REQUESTS } from './requests.js';
-import { readReply, writeReply } from './server-reply-codec.js';
+} from './client-request-codec.ts';
+import { clockMessageField, type ClockMessage } from './clock-codec.ts';
+import { DecodeFailure } from '../../base/codec/decode-failure.ts';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
+import { oneOf } from '../../base/codec/fields.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { REQUESTS } from './requests.ts';
+import { readReply, writeReply } from './server-reply-codec.ts';
 
 export type RelayFrameKind =
   | typeof FRAME_KIND.relayedRequest

@@ -9,7 +9,7 @@
  * `hasMore`, like any scan that reaches a limit. Long error messages are shortened.
  */
 
-import { isErrorId } from '../../base/errors.js';
+import { isErrorId } from '../../base/errors.ts';
 import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_KEYS_PER_READ,
@@ -18,9 +18,9 @@ import {
   MAX_REDIS_FRAME_BYTES,
   MAX_SCAN_LIMIT,
   SNAPSHOT_PIECE_BYTES,
-} from '../../base/limits.js';
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../base/codec/byte-writer.js';
+} from '../../base/limits.ts';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../base/codec/byte-writer.ts';
 import type {
   ListedTicket,
   MemberAddress,
@@ -28,12 +28,12 @@ import type {
   ServerReply,
   ServerReplyBody,
   ValueWithTtl,
-} from './client-messages.js';
-import { keptFlushesField } from './kept-flushes.js';
-import { ballotText, leadershipField } from './leadership-codec.js';
-import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
-import type { Decoded } from '../../base/codec/decoded.js';
-import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.js';
+} from './client-messages.ts';
+import { keptFlushesField } from './kept-flushes.ts';
+import { ballotText, leadershipField } from './leadership-codec.ts';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.ts';
+import type { Decoded } from '../../base/codec/decoded.ts';
+import { decodeAll, decodeEach, type ProtocolError } from '../../base/codec/decoded.ts';
 import {
   bool,
   bytesUpTo,
@@ -47,11 +47,11 @@ import {
   uintUpTo,
   type Field,
   type Fields,
-} from '../../base/codec/fields.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
-import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.js';
-import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.js';
-import { readCommandReply, ticketState, writeCommandReply } from '../kv/operations/reply-codec.js';
+} from '../../base/codec/fields.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.ts';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.ts';
+import { readCommandReply, ticketState, writeCommandReply } from '../kv/operations/reply-codec.ts';
 import {
   keyField,
   readOptionalVersioned,
@@ -62,11 +62,11 @@ import {
   readValue,
   writeValue,
   writeKey,
-} from '../kv/model/value-codec.js';
-import { addressField, certificateAccessField, usersField } from '../kv/model/access.js';
-import { authorityStateField } from '../kv/model/authority.js';
-import { MAX_LISTED_NODES } from '../kv/model/format-constants.js';
-import { TICKET_FIELDS } from '../kv/model/ticket.js';
+} from '../kv/model/value-codec.ts';
+import { addressField, certificateAccessField, usersField } from '../kv/model/access.ts';
+import { authorityStateField } from '../kv/model/authority.ts';
+import { MAX_LISTED_NODES } from '../kv/model/format-constants.ts';
+import { TICKET_FIELDS } from '../kv/model/ticket.ts';
 
 /** Replaces the code of a `redisPart` that has `isUnconfirmed`. */
 const UNCONFIRMED_PART = 102;

@@ -12,30 +12,30 @@
  * identifies the format of the row records, and any change to that format needs a new number (D4).
  */
 
-import { bytesOfHex, hexOf } from '../../base/bytes.js';
-import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.js';
-import { RECORD_BYTES } from '../kv/model/record.js';
-import type { Coordination, StagedRowsPart, StateHead, StatePart } from '../kv/frozen-state.js';
-import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.js';
-import type { EncodedValue } from '../kv/model/value.js';
-import { isUtf8 } from '../../base/codec/utf8.js';
+import { bytesOfHex, hexOf } from '../../base/bytes.ts';
+import type { BesideRecord, RowsPart } from '../kv/table/frozen-rows.ts';
+import { RECORD_BYTES } from '../kv/model/record.ts';
+import type { Coordination, StagedRowsPart, StateHead, StatePart } from '../kv/frozen-state.ts';
+import { NONCE_BYTES, nonceBytes, nonceKey } from '../kv/model/nonce.ts';
+import type { EncodedValue } from '../kv/model/value.ts';
+import { isUtf8 } from '../../base/codec/utf8.ts';
 import {
   MAX_SNAPSHOT_CHUNK_BYTES,
   MAX_SNAPSHOT_CHUNK_ITEMS,
   MAX_VALUE_BYTES,
-} from '../../base/limits.js';
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import { ByteWriter } from '../../base/codec/byte-writer.js';
-import { readU32, writeU32 } from '../../base/codec/fixed-width.js';
-import { crc32, crc32OfRange, joinCrc32 } from '../../base/codec/checksum.js';
-import { configuration } from '../kv/operations/command-codec.js';
-import { machineNameField } from '../kv/operations/machine.js';
-import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.js';
-import { decodeAll, protocolError, type Decoded } from '../../base/codec/decoded.js';
-import { optional, record, uint, uintUpTo } from '../../base/codec/fields.js';
-import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.js';
-import { readKey, VALUE_KIND, writeKey, writeEncodedValue } from '../kv/model/value-codec.js';
-import { accessStateField } from '../kv/model/access.js';
+} from '../../base/limits.ts';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { readU32, writeU32 } from '../../base/codec/fixed-width.ts';
+import { crc32, crc32OfRange, joinCrc32 } from '../../base/codec/checksum.ts';
+import { configuration } from '../kv/operations/command-codec.ts';
+import { machineNameField } from '../kv/operations/machine.ts';
+import { DecodeFailure, notKnown } from '../../base/codec/decode-failure.ts';
+import { decodeAll, protocolError, type Decoded } from '../../base/codec/decoded.ts';
+import { optional, record, uint, uintUpTo } from '../../base/codec/fields.ts';
+import { readCommandReply, writeCommandReply } from '../kv/operations/reply-codec.ts';
+import { readKey, VALUE_KIND, writeKey, writeEncodedValue } from '../kv/model/value-codec.ts';
+import { accessStateField } from '../kv/model/access.ts';
 import {
   EFFECTS_LEVEL,
   LARGE_DATA_LEVEL,
@@ -44,12 +44,12 @@ import {
   RECOVERY_LEVEL,
   REDIS_LEVEL,
   TABLE_SWAP_LEVEL,
-} from '../kv/model/format-constants.js';
-import { readExpiry, writeExpiry } from '../kv/model/expiry.js';
-import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.js';
-import { FragmentJoiner, readFragment, writeFragment } from '../kv/redis/snapshot-fragments.js';
-import { readRedisPart, writeRedisPart } from '../kv/redis/snapshot-parts.js';
-import { isSparse, readSparseRecords, writeSparseRecords } from './sparse-rows.js';
+} from '../kv/model/format-constants.ts';
+import { readExpiry, writeExpiry } from '../kv/model/expiry.ts';
+import { TICKET_FIELDS, type Ticket } from '../kv/model/ticket.ts';
+import { FragmentJoiner, readFragment, writeFragment } from '../kv/redis/snapshot-fragments.ts';
+import { readRedisPart, writeRedisPart } from '../kv/redis/snapshot-parts.ts';
+import { isSparse, readSparseRecords, writeSparseRecords } from './sparse-rows.ts';
 
 /** The version of the row record layout. */
 export const SNAPSHOT_LAYOUT = 1;

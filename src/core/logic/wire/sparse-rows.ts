@@ -11,12 +11,12 @@
  * as -2d - 1 if not.
  */
 
-import type { ByteReader } from '../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../base/codec/byte-writer.js';
-import { NO_EXPIRY, readExpiry, writeExpiry } from '../kv/model/expiry.js';
-import { countKeys, FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../kv/model/record.js';
-import type { RowsPart } from '../kv/table/frozen-rows.js';
-import { MAX_SNAPSHOT_CHUNK_ITEMS } from '../../base/limits.js';
+import type { ByteReader } from '../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { NO_EXPIRY, readExpiry, writeExpiry } from '../kv/model/expiry.ts';
+import { countKeys, FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../kv/model/record.ts';
+import type { RowsPart } from '../kv/table/frozen-rows.ts';
+import { MAX_SNAPSHOT_CHUNK_ITEMS } from '../../base/limits.ts';
 
 type Records = Pick<RowsPart, 'records' | 'expiries'>;
 

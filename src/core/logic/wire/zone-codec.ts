@@ -5,11 +5,11 @@
  *     zone notice: the name of the sender's zone, which is empty if it has none
  */
 
-import { DecodeFailure } from '../../base/codec/decode-failure.js';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.js';
-import { MAX_HANDSHAKE_BYTES, MAX_ZONE_LENGTH } from '../../base/limits.js';
-import { isZoneName } from '../../base/zones.js';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.js';
+import { DecodeFailure } from '../../base/codec/decode-failure.ts';
+import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
+import { MAX_HANDSHAKE_BYTES, MAX_ZONE_LENGTH } from '../../base/limits.ts';
+import { isZoneName } from '../../base/zones.ts';
+import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
 
 export interface ZoneNotice {
   readonly zone: string | undefined;

@@ -13,17 +13,17 @@ export {
   revokePassword,
   stateOfInvitation,
   type CreatedInvitation,
-} from './members/access.js';
+} from './members/access.ts';
 export {
   collectOverview,
   explainCluster,
   type ClusterExplanation,
-} from './findings/explain-cluster.js';
-export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.js';
-export { diskFaultToJson, faultToJson, sentenceOn, statusToJson } from './findings/status-json.js';
-export { parseWaitCondition, waitFor } from './diagnosis/wait-for.js';
-export { pastEventToJson } from './events/describe-events.js';
-export { MAX_FAULT_DELAY_MS } from '../../io/config/links-file.js';
+} from './findings/explain-cluster.ts';
+export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.ts';
+export { diskFaultToJson, faultToJson, sentenceOn, statusToJson } from './findings/status-json.ts';
+export { parseWaitCondition, waitFor } from './diagnosis/wait-for.ts';
+export { pastEventToJson } from './events/describe-events.ts';
+export { MAX_FAULT_DELAY_MS } from '../../io/config/links-file.ts';
 export {
   breakDisks,
   diskFaultsOf,
@@ -31,28 +31,28 @@ export {
   healDisks,
   type DisksReport,
   type HealAllReport,
-} from './faults/disk-faults.js';
-export type { LinkShape } from './faults/link-changes.js';
+} from './faults/disk-faults.ts';
+export type { LinkShape } from './faults/link-changes.ts';
 export {
   breakLinks,
   healLinks,
   injectConfirmed,
   linkFaultsOf,
   type LinksReport,
-} from './faults/link-faults.js';
-export { resolveLinks } from './faults/resolve-links.js';
-export { runScenario, type ScenarioReport } from './faults/scenario.js';
-export { abandonMembers, checkAbandonment } from './members/abandon-members.js';
-export type { Abandonment } from './members/abandon-plan.js';
-export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.js';
-export { checkFinish, finishUpgrade, type FinishPlan } from './members/finish-upgrade.js';
-export { noLeaderError } from './nodes/find-leader.js';
+} from './faults/link-faults.ts';
+export { resolveLinks } from './faults/resolve-links.ts';
+export { runScenario, type ScenarioReport } from './faults/scenario.ts';
+export { abandonMembers, checkAbandonment } from './members/abandon-members.ts';
+export type { Abandonment } from './members/abandon-plan.ts';
+export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.ts';
+export { checkFinish, finishUpgrade, type FinishPlan } from './members/finish-upgrade.ts';
+export { noLeaderError } from './nodes/find-leader.ts';
 export {
   firstReleaseOf,
   obstacleToFinish,
   upgradeOf,
   type UpgradeOverview,
-} from './status/upgrade-overview.js';
+} from './status/upgrade-overview.ts';
 export {
   awaitSwitchable,
   finishRotation,
@@ -64,29 +64,29 @@ export {
   type AuthorityOverview,
   type StepOptions,
   type StepReport,
-} from './members/rotate-authority.js';
-export { replaceAuthority } from './members/replace-authority.js';
+} from './members/rotate-authority.ts';
+export { replaceAuthority } from './members/replace-authority.ts';
 export {
   readRetiring,
   retiringEndsFor,
   retiringNodes,
   type RetiringReports,
-} from './members/retiring.js';
-export { moveLeader } from './members/move-leader.js';
-export { whoRuns } from './nodes/current-members.js';
-export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.js';
-export { findMembers } from './nodes/remote-contact.js';
-export { nodesWithHosts } from './nodes/host-names.js';
-export { hostsOf, resolveNode } from './nodes/named-nodes.js';
-export { resolveSelectors, type ResolveSelectorsOptions } from './nodes/selectors.js';
-export { describeReplacedHost, type ReplacedHost } from './members/replaced-host.js';
-export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.js';
-export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.js';
-export { watchCluster, type ClusterSample } from './status/watch-cluster.js';
-export * as typedNames from './typed-names.js';
-export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.js';
-export { findingsOf, hasRetired, summaryOf } from './findings/findings.js';
-export { archiveLines } from './status/archive-health.js';
-export { backupNotes } from './status/backup-overview.js';
-export { nodesThatAre } from './nodes/node-contact.js';
-export { forgetGateways } from './status/forget-gateways.js';
+} from './members/retiring.ts';
+export { moveLeader } from './members/move-leader.ts';
+export { whoRuns } from './nodes/current-members.ts';
+export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.ts';
+export { findMembers } from './nodes/remote-contact.ts';
+export { nodesWithHosts } from './nodes/host-names.ts';
+export { hostsOf, resolveNode } from './nodes/named-nodes.ts';
+export { resolveSelectors, type ResolveSelectorsOptions } from './nodes/selectors.ts';
+export { describeReplacedHost, type ReplacedHost } from './members/replaced-host.ts';
+export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.ts';
+export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.ts';
+export { watchCluster, type ClusterSample } from './status/watch-cluster.ts';
+export * as typedNames from './typed-names.ts';
+export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.ts';
+export { findingsOf, hasRetired, summaryOf } from './findings/findings.ts';
+export { archiveLines } from './status/archive-health.ts';
+export { backupNotes } from './status/backup-overview.ts';
+export { nodesThatAre } from './nodes/node-contact.ts';
+export { forgetGateways } from './status/forget-gateways.ts';

@@ -1,13 +1,13 @@
 /** The names of nodes, links and scenarios that shell completion offers. */
 
-import { linkFaultsOf } from './faults/link-faults.js';
-import { OTHERS } from './faults/resolve-links.js';
-import { NODE_WORDS } from './nodes/host-names.js';
-import { hostsOf } from './nodes/named-nodes.js';
-import { linkNames } from './diagnosis/diagnosis.js';
-import type { ManagedCluster } from './nodes/managed-cluster.js';
+import { linkFaultsOf } from './faults/link-faults.ts';
+import { OTHERS } from './faults/resolve-links.ts';
+import { NODE_WORDS } from './nodes/host-names.ts';
+import { hostsOf } from './nodes/named-nodes.ts';
+import { linkNames } from './diagnosis/diagnosis.ts';
+import type { ManagedCluster } from './nodes/managed-cluster.ts';
 
-export { SCENARIOS } from './faults/scenario-plan.js';
+export { SCENARIOS } from './faults/scenario-plan.ts';
 
 /** The number of links grows quadratically, so only the links among the first nodes are offered. */
 const MAX_LINKED_NODES = 5;

@@ -2,12 +2,12 @@
 
 import { accessSync, constants } from 'node:fs';
 
-import { hasCode, OmnikvError } from '../../base/errors.js';
-import { shellQuote } from '../../base/text.js';
-import { requireOwner } from '../../io/platform/node/ownership.js';
-import { copyOf, identifyCluster, storeIdentity } from './directory/cluster-identity.js';
-import { findCluster, holdsCluster, type Cluster } from './directory/find-cluster.js';
-import { inspectNodes, isLive } from './processes/node-process.js';
+import { hasCode, OmnikvError } from '../../base/errors.ts';
+import { shellQuote } from '../../base/text.ts';
+import { requireOwner } from '../../io/platform/node/ownership.ts';
+import { copyOf, identifyCluster, storeIdentity } from './directory/cluster-identity.ts';
+import { findCluster, holdsCluster, type Cluster } from './directory/find-cluster.ts';
+import { inspectNodes, isLive } from './processes/node-process.ts';
 
 export interface Adoption {
   /** Where the original was; undefined if the directory was the original already. */

@@ -3,8 +3,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { advice, again } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
+import { advice, again } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
 import {
   AuthorityDirectory,
   holdsOtherAuthority,
@@ -12,9 +12,9 @@ import {
   keyIdOf,
   prepareAuthorityCopy,
   type Authority,
-} from '../../io/certificates/index.js';
-import type { Phase, PublicAuthority } from '../../logic/kv/model/authority.js';
-import type { Cluster } from './directory/find-cluster.js';
+} from '../../io/certificates/index.ts';
+import type { Phase, PublicAuthority } from '../../logic/kv/model/authority.ts';
+import type { Cluster } from './directory/find-cluster.ts';
 
 /** An earlier copy is never overwritten, because a rescue needs it until the rotation has finished. */
 export function requireFreeForCopy(

@@ -5,7 +5,7 @@
  * gives the same faults at the same intervals, regardless of which node leads.
  */
 
-import type { DiskFault } from '../../logic/wire/disk-fault.js';
+import type { DiskFault } from '../../logic/wire/disk-fault.ts';
 
 export const CHAOS_KINDS = ['crash', 'pause', 'disk'] as const;
 export type ChaosKind = (typeof CHAOS_KINDS)[number];

@@ -8,29 +8,29 @@
  * and reports it.
  */
 
-import { omnikv, showLogs } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import type { DiskFault } from '../../logic/wire/disk-fault.js';
-import { breakDisks, healDisks } from '../admin/faults/disk-faults.js';
-import { injectConfirmed } from '../admin/faults/link-faults.js';
+import { omnikv, showLogs } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.ts';
+import { nowMs, sleep } from '../../io/platform/node/real-time.ts';
+import type { DiskFault } from '../../logic/wire/disk-fault.ts';
+import { breakDisks, healDisks } from '../admin/faults/disk-faults.ts';
+import { injectConfirmed } from '../admin/faults/link-faults.ts';
 import {
   chooseVictim,
   drawFault,
   type ChaosKind,
   type ChaosRandom,
   type PlannedFault,
-} from './chaos-draws.js';
-import { askUntil, requireRunning, servingLeader } from '../admin/nodes/node-contact.js';
-import { inspectNode, inspectNodes } from './processes/node-process.js';
-import { pauseNodes } from './processes/pause-nodes.js';
-import { whoRuns } from '../admin/nodes/current-members.js';
-import { recoverNodes } from './processes/recover-nodes.js';
-import { resumeNodes } from './processes/resume-nodes.js';
-import { crashNodes } from './processes/stop-nodes.js';
-import type { LocalCluster } from './processes/local-cluster.js';
-import { findFailure } from './processes/node-failure.js';
+} from './chaos-draws.ts';
+import { askUntil, requireRunning, servingLeader } from '../admin/nodes/node-contact.ts';
+import { inspectNode, inspectNodes } from './processes/node-process.ts';
+import { pauseNodes } from './processes/pause-nodes.ts';
+import { whoRuns } from '../admin/nodes/current-members.ts';
+import { recoverNodes } from './processes/recover-nodes.ts';
+import { resumeNodes } from './processes/resume-nodes.ts';
+import { crashNodes } from './processes/stop-nodes.ts';
+import type { LocalCluster } from './processes/local-cluster.ts';
+import { findFailure } from './processes/node-failure.ts';
 
 export interface ChaosOptions {
   readonly durationMs: number;

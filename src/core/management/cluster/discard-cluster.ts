@@ -9,14 +9,14 @@
 
 import { rmSync } from 'node:fs';
 
-import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { systemError } from '../../base/system-error.js';
-import { processesStartedIn } from './processes/process-search.js';
-import { findArchiver } from './directory/archiver-record.js';
-import { removeSocketDirectory } from './directory/socket-directory.js';
-import { killProcesses } from './processes/stop-nodes.js';
-import { findGateway } from './redis/gateway-record.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { systemError } from '../../base/system-error.ts';
+import { processesStartedIn } from './processes/process-search.ts';
+import { findArchiver } from './directory/archiver-record.ts';
+import { removeSocketDirectory } from './directory/socket-directory.ts';
+import { killProcesses } from './processes/stop-nodes.ts';
+import { findGateway } from './redis/gateway-record.ts';
 
 /** With `files: 'keep'`, the nodes are killed but the directory stays. */
 export async function discardCluster(

@@ -2,18 +2,18 @@
 
 import { existsSync } from 'node:fs';
 
-import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
-import { LastReason } from '../../base/last-reason.js';
-import { readCredentials } from '../../io/certificates/credentials.js';
-import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { enrolmentOffer } from '../../io/founding/index.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { realScheduler, sleep } from '../../io/platform/node/real-time.js';
-import { PORT_SERVICES } from '../../io/port-services/index.js';
-import { callWithPsk } from '../../io/transport/port/psk-call.js';
-import { findRemains } from './init-cluster.js';
-import { joinCluster } from './join-cluster.js';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { LastReason } from '../../base/last-reason.ts';
+import { readCredentials } from '../../io/certificates/credentials.ts';
+import { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { enrolmentOffer } from '../../io/founding/index.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { realScheduler, sleep } from '../../io/platform/node/real-time.ts';
+import { PORT_SERVICES } from '../../io/port-services/index.ts';
+import { callWithPsk } from '../../io/transport/port/psk-call.ts';
+import { findRemains } from './init-cluster.ts';
+import { joinCluster } from './join-cluster.ts';
 
 export interface Enrolment {
   readonly directory: string;

@@ -6,16 +6,16 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
-import { decodeLeniently } from '../../base/text/decode.js';
-import { readAddressesFile } from '../../io/config/addresses-file.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import { loadNodeConfig } from '../../io/config/node-config.js';
-import { withNetwork } from '../../io/config/templates.js';
-import { formatEndpoint, isWildcard, type TcpEndpoint } from '../../base/endpoint.js';
-import { requireOwner } from '../../io/platform/node/ownership.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import { reading, writeSettings } from './directory/cluster-files.js';
-import type { Cluster } from './directory/find-cluster.js';
+import { decodeLeniently } from '../../base/text/decode.ts';
+import { readAddressesFile } from '../../io/config/addresses-file.ts';
+import type { NetworkConfig } from '../../io/config/network-config.ts';
+import { loadNodeConfig } from '../../io/config/node-config.ts';
+import { withNetwork } from '../../io/config/templates.ts';
+import { formatEndpoint, isWildcard, type TcpEndpoint } from '../../base/endpoint.ts';
+import { requireOwner } from '../../io/platform/node/ownership.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import { reading, writeSettings } from './directory/cluster-files.ts';
+import type { Cluster } from './directory/find-cluster.ts';
 
 interface CommandLine {
   readonly members: readonly TcpEndpoint[];

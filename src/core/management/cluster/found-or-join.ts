@@ -10,10 +10,10 @@
 
 import { existsSync } from 'node:fs';
 
-import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { formatEndpoint } from '../../base/endpoint.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { LastReason } from '../../base/last-reason.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { formatEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { LastReason } from '../../base/last-reason.ts';
 import {
   answerWithoutData,
   FOUNDER,
@@ -21,18 +21,18 @@ import {
   type Answer,
   type Question,
   type Step,
-} from '../../io/founding/index.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { PORT_SERVICES, withToken } from '../../io/port-services/index.js';
-import type { PskService } from '../../io/transport/port/psk-service.js';
-import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.js';
-import { listDamagedCopies } from './directory/damaged-copies.js';
-import { findCluster } from './directory/find-cluster.js';
-import { followMove } from './follow-move.js';
-import { logRedisFiles } from './directory/redis-files.js';
-import { clusterNames, ownerOf, requireNames } from './directory/own-files.js';
-import { findRemains, initCluster } from './init-cluster.js';
-import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.js';
+} from '../../io/founding/index.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { PORT_SERVICES, withToken } from '../../io/port-services/index.ts';
+import type { PskService } from '../../io/transport/port/psk-service.ts';
+import { ensureDirectory, removeIfThere, writeFileAtomically } from './directory/cluster-files.ts';
+import { listDamagedCopies } from './directory/damaged-copies.ts';
+import { findCluster } from './directory/find-cluster.ts';
+import { followMove } from './follow-move.ts';
+import { logRedisFiles } from './directory/redis-files.ts';
+import { clusterNames, ownerOf, requireNames } from './directory/own-files.ts';
+import { findRemains, initCluster } from './init-cluster.ts';
+import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.ts';
 import {
   ASK_MS,
   askOthers,
@@ -40,7 +40,7 @@ import {
   waitForNode,
   type MemberOptions,
   type WaitingNode,
-} from './waiting-node.js';
+} from './waiting-node.ts';
 
 export interface FoundOrJoinOptions extends MemberOptions {
   /** Whether `network.listen` comes from `--listen`, and is not the default. */

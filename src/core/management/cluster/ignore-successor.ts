@@ -1,10 +1,10 @@
 /** Lets retired nodes run again, if the restore that replaced their cluster was a mistake (D48). */
 
-import { advice, elsewhere, omnikv } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { encodeSuccessorsFile, readSuccessorsFile } from '../../io/config/successors-file.js';
-import { writeFileAtomically } from './directory/cluster-files.js';
-import type { Cluster } from './directory/find-cluster.js';
+import { advice, elsewhere, omnikv } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { encodeSuccessorsFile, readSuccessorsFile } from '../../io/config/successors-file.ts';
+import { writeFileAtomically } from './directory/cluster-files.ts';
+import type { Cluster } from './directory/find-cluster.ts';
 
 /** The nodes read the decision at their next start, and keep it for good. Throws `OMNIKV_USAGE`. */
 export function ignoreSuccessor(

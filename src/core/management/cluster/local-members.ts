@@ -7,36 +7,36 @@
 
 import { isDeepStrictEqual } from 'node:util';
 
-import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.js';
-import { nextNetwork } from '../../io/config/network-config.js';
-import { loadNodeConfig, type NodeConfig } from '../../io/config/node-config.js';
-import { placementOf, type Placement } from '../../io/config/placement.js';
-import { renderNodeFile } from '../../io/config/templates.js';
-import { membershipOf, type Configuration } from '../../base/membership.js';
-import { nodeRandom } from '../../io/platform/node/node-random.js';
-import { createJoiningDirectory, readMembershipFile } from '../../io/storage/index.js';
+import { encodeAddressesFile, readAddressesFile } from '../../io/config/addresses-file.ts';
+import { nextNetwork } from '../../io/config/network-config.ts';
+import { loadNodeConfig, type NodeConfig } from '../../io/config/node-config.ts';
+import { placementOf, type Placement } from '../../io/config/placement.ts';
+import { renderNodeFile } from '../../io/config/templates.ts';
+import { membershipOf, type Configuration } from '../../base/membership.ts';
+import { nodeRandom } from '../../io/platform/node/node-random.ts';
+import { createJoiningDirectory, readMembershipFile } from '../../io/storage/index.ts';
 import {
   removeIfThere,
   writeFileAtomically,
   writeSettings,
   writing,
-} from './directory/cluster-files.js';
-import { requireSeparate } from './directory/cluster-identity.js';
-import type { Cluster } from './directory/find-cluster.js';
-import { moveAside } from './directory/move-aside.js';
-import { isVacant, planDisks, reserveDisks, takeDisk } from './directory/node-disks.js';
-import { listOwn, nodeNames, requireNames } from './directory/own-files.js';
-import { portTakerOf } from './directory/port-taker.js';
-import { forgetNode, inspectNode } from './processes/node-process.js';
-import { standingOf } from '../admin/nodes/current-members.js';
-import type { NodeProvisioner } from '../admin/members/change-members.js';
-import type { OnStep } from '../admin/nodes/managed-cluster.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { machine } from '../../io/platform/machine.js';
-import { withCliLock } from './directory/cli-lock.js';
-import { failureOf, launchNodes } from './processes/launch-nodes.js';
-import { stopNodes } from './processes/stop-nodes.js';
-import { requireOwner } from '../../io/platform/node/ownership.js';
+} from './directory/cluster-files.ts';
+import { requireSeparate } from './directory/cluster-identity.ts';
+import type { Cluster } from './directory/find-cluster.ts';
+import { moveAside } from './directory/move-aside.ts';
+import { isVacant, planDisks, reserveDisks, takeDisk } from './directory/node-disks.ts';
+import { listOwn, nodeNames, requireNames } from './directory/own-files.ts';
+import { portTakerOf } from './directory/port-taker.ts';
+import { forgetNode, inspectNode } from './processes/node-process.ts';
+import { standingOf } from '../admin/nodes/current-members.ts';
+import type { NodeProvisioner } from '../admin/members/change-members.ts';
+import type { OnStep } from '../admin/nodes/managed-cluster.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { withCliLock } from './directory/cli-lock.ts';
+import { failureOf, launchNodes } from './processes/launch-nodes.ts';
+import { stopNodes } from './processes/stop-nodes.ts';
+import { requireOwner } from '../../io/platform/node/ownership.ts';
 
 /** Without a cluster directory, nodes can only be removed, and there are no files to move. */
 export const NO_PROVISIONER: NodeProvisioner = {

@@ -6,8 +6,8 @@
 import { lookup } from 'node:dns/promises';
 import { hostname } from 'node:os';
 
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import { formatEndpoint } from '../../base/endpoint.js';
+import type { NetworkConfig } from '../../io/config/network-config.ts';
+import { formatEndpoint } from '../../base/endpoint.ts';
 
 export interface OwnName {
   readonly name: string;

@@ -1,15 +1,15 @@
 /** Opens a cluster for the commands that work from any host, with or without a node here. */
 
-import type { ManagedCluster } from '../admin/nodes/managed-cluster.js';
-import { assert } from '../../base/assert.js';
-import { NO_LINKS } from '../../io/config/links-file.js';
-import { membershipOf } from '../../base/membership.js';
-import { addressBookOf } from './directory/cluster-addresses.js';
-import { knownMembership, networkOf } from './directory/cluster-network.js';
-import { connectToCluster } from './directory/connect-to-cluster.js';
-import { isRemote, type ClusterLocation, type RemoteCluster } from './directory/find-cluster.js';
-import { manage, type LocalCluster } from './processes/local-cluster.js';
-import { findGateway, gatewayDirectoryOf, isGatewayConfigured } from './redis/gateway-record.js';
+import type { ManagedCluster } from '../admin/nodes/managed-cluster.ts';
+import { assert } from '../../base/assert.ts';
+import { NO_LINKS } from '../../io/config/links-file.ts';
+import { membershipOf } from '../../base/membership.ts';
+import { addressBookOf } from './directory/cluster-addresses.ts';
+import { knownMembership, networkOf } from './directory/cluster-network.ts';
+import { connectToCluster } from './directory/connect-to-cluster.ts';
+import { isRemote, type ClusterLocation, type RemoteCluster } from './directory/find-cluster.ts';
+import { manage, type LocalCluster } from './processes/local-cluster.ts';
+import { findGateway, gatewayDirectoryOf, isGatewayConfigured } from './redis/gateway-record.ts';
 
 export type ReachedCluster = LocalCluster | (RemoteCluster & ManagedCluster);
 

@@ -8,14 +8,14 @@ import {
   type InvitationToken,
   type RedeemRequest,
   type Welcome,
-} from '../../io/certificates/index.js';
-import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
-import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
-import { PORT_SERVICES } from '../../io/port-services/index.js';
-import type { callWithPsk } from '../../io/transport/port/psk-call.js';
-import { isTransient } from './renewal/error-kinds.js';
-import type { OnStep } from '../admin/nodes/managed-cluster.js';
-import { waitNotice } from '../admin/nodes/wait-notice.js';
+} from '../../io/certificates/index.ts';
+import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.ts';
+import { PORT_SERVICES } from '../../io/port-services/index.ts';
+import type { callWithPsk } from '../../io/transport/port/psk-call.ts';
+import { isTransient } from './renewal/error-kinds.ts';
+import type { OnStep } from '../admin/nodes/managed-cluster.ts';
+import { waitNotice } from '../admin/nodes/wait-notice.ts';
 
 const RETRY_MS = 200;
 

@@ -4,11 +4,11 @@
  * The search starts from the processes, so a deleted directory is listed as long as its nodes run.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { collectStatus } from '../admin/status/cluster-status.js';
-import type { StatusOptions } from '../admin/findings/explain-cluster.js';
-import { findNodesByDirectory } from './processes/process-search.js';
-import { openCluster } from './processes/local-cluster.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { collectStatus } from '../admin/status/cluster-status.ts';
+import type { StatusOptions } from '../admin/findings/explain-cluster.ts';
+import { findNodesByDirectory } from './processes/process-search.ts';
+import { openCluster } from './processes/local-cluster.ts';
 
 export type RunningCluster =
   | {

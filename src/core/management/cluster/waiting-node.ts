@@ -1,18 +1,18 @@
 /** What a process of `omnikv run --members` serves and asks while it cannot run a node. */
 
-import type { HttpAddress } from '../../io/config/http-address.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.js';
-import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.js';
-import { MAX_PENDING_HANDSHAKES } from '../../base/limits.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import { realScheduler, sleep } from '../../io/platform/node/real-time.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import type { ServiceRow } from '../../io/port-services/index.js';
-import { serveHealth } from '../../io/transport/port/health-server.js';
-import { callWithPsk } from '../../io/transport/port/psk-call.js';
-import type { PskService } from '../../io/transport/port/psk-service.js';
-import { TlsListener } from '../../io/transport/port/tls-listener.js';
+import type { HttpAddress } from '../../io/config/http-address.ts';
+import type { NetworkConfig } from '../../io/config/network-config.ts';
+import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
+import { errorIdOf, OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { MAX_PENDING_HANDSHAKES } from '../../base/limits.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import { realScheduler, sleep } from '../../io/platform/node/real-time.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import type { ServiceRow } from '../../io/port-services/index.ts';
+import { serveHealth } from '../../io/transport/port/health-server.ts';
+import { callWithPsk } from '../../io/transport/port/psk-call.ts';
+import type { PskService } from '../../io/transport/port/psk-service.ts';
+import { TlsListener } from '../../io/transport/port/tls-listener.ts';
 
 export interface MemberOptions {
   readonly directory: string;

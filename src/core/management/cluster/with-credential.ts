@@ -3,26 +3,26 @@
  * rotation, replaces it with the token, and starts the work afresh at a restored cluster.
  */
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { SUCCESSOR_WAIT_MS } from '../../base/limits.js';
-import { readCredentials } from '../../io/certificates/index.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import type { Client } from '../../runtime/client/index.js';
-import { fileVersionOf } from './directory/cluster-addresses.js';
-import { connectToCluster } from './directory/connect-to-cluster.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { SUCCESSOR_WAIT_MS } from '../../base/limits.ts';
+import { readCredentials } from '../../io/certificates/index.ts';
+import { nowMs, sleep } from '../../io/platform/node/real-time.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import { fileVersionOf } from './directory/cluster-addresses.ts';
+import { connectToCluster } from './directory/connect-to-cluster.ts';
 import {
   isRemote,
   locateCluster,
   type ClusterLocation,
   type RemoteCluster,
-} from './directory/find-cluster.js';
-import { removeGroupAccess } from './directory/group-access.js';
-import type { Enrolment } from './enrol.js';
-import { keepCredential, type Contact, type Step } from './renewal/credential-keeper.js';
-import { findSuccessor, moveToSuccessor } from './renewal/find-successor.js';
-import { renewCredentials } from './renewal/renew-credentials.js';
-import { isLockout, isTransient } from './renewal/error-kinds.js';
+} from './directory/find-cluster.ts';
+import { removeGroupAccess } from './directory/group-access.ts';
+import type { Enrolment } from './enrol.ts';
+import { keepCredential, type Contact, type Step } from './renewal/credential-keeper.ts';
+import { findSuccessor, moveToSuccessor } from './renewal/find-successor.ts';
+import { renewCredentials } from './renewal/renew-credentials.ts';
+import { isLockout, isTransient } from './renewal/error-kinds.ts';
 
 /** A client with the token gets its own credential, at its start and whenever it is locked out (N61). */
 export type CredentialOptions = (
@@ -101,7 +101,7 @@ async function locateEnrolled(
   { logger, signal }: CredentialOptions,
 ): Promise<ClusterLocation | undefined> {
   // Joining needs the modules that start processes, which a gateway should not load.
-  const { enrol, isEnrolled } = await import('./enrol.js');
+  const { enrol, isEnrolled } = await import('./enrol.ts');
   const { directory } = enrolment;
   const needsCredential = !isEnrolled(directory);
   removeGroupAccess(directory);
@@ -223,7 +223,7 @@ class Tenure {
 
   /** The members may turn out to be another cluster, as after a restore. */
   async #enrol(enrolment: Enrolment): Promise<ClusterLocation | undefined> {
-    const { enrolOnce } = await import('./enrol.js');
+    const { enrolOnce } = await import('./enrol.ts');
     const clusterId = await enrolOnce(enrolment, this.#running);
     this.#options.logger.info('enrolled-again', { name: enrolment.name });
     return clusterId === this.#cluster.clusterId

@@ -3,10 +3,10 @@
  * again for every retry, so it must share no mutable memory with the caller.
  */
 
-import { SlabCopies } from '../../base/codec/slab-copies.js';
-import type { Condition } from '../../logic/kv/operations/index.js';
-import { MAX_VALUE_BYTES } from '../../base/limits.js';
-import type { PutOptions } from './options.js';
+import { SlabCopies } from '../../base/codec/slab-copies.ts';
+import type { Condition } from '../../logic/kv/operations/index.ts';
+import { MAX_VALUE_BYTES } from '../../base/limits.ts';
+import type { PutOptions } from './options.ts';
 
 const copies = new SlabCopies();
 

@@ -7,29 +7,29 @@
  * failures. Each call invokes exactly one callback of its `Settle`.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { OperationReply } from '../../logic/kv/operations/command.js';
-import { NONCE_BYTES } from '../../logic/kv/model/nonce.js';
-import { checkKey, type Violation } from '../../logic/kv/model/validate.js';
-import { checkOperation, type Operation } from '../../logic/kv/operations/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { OperationReply } from '../../logic/kv/operations/command.ts';
+import { NONCE_BYTES } from '../../logic/kv/model/nonce.ts';
+import { checkKey, type Violation } from '../../logic/kv/model/validate.ts';
+import { checkOperation, type Operation } from '../../logic/kv/operations/index.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   MAX_CLIENT_WAITING_CALLS,
   MAX_KEYS_PER_READ,
-} from '../../base/limits.js';
-import type { ClientRequestBody } from '../../logic/wire/client-messages.js';
-import { isForLeader, isHandledBy, REQUESTS, type AnswerTo } from '../../logic/wire/requests.js';
-import type { CallLimits, CallRoute } from './dispatch/call.js';
-import type { Query, Request, ResponseTo, Sender } from './client.js';
-import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.js';
-import type { Exchange, Settle } from './exchanges/exchange.js';
-import { OneShotExchange } from './exchanges/one-shot-exchange.js';
-import type { Gate, SendOptions } from './options.js';
-import { abortedError } from './dispatch/outcome.js';
-import { ReadExchange } from './exchanges/read-exchange.js';
-import { parseRequestId } from './exchanges/request-id.js';
-import { SessionExchange } from './exchanges/session-exchange.js';
-import { SessionPool } from './exchanges/session-pool.js';
+} from '../../base/limits.ts';
+import type { ClientRequestBody } from '../../logic/wire/client-messages.ts';
+import { isForLeader, isHandledBy, REQUESTS, type AnswerTo } from '../../logic/wire/requests.ts';
+import type { CallLimits, CallRoute } from './dispatch/call.ts';
+import type { Query, Request, ResponseTo, Sender } from './client.ts';
+import { closedError, Dispatcher, type DispatcherOptions } from './dispatch/dispatcher.ts';
+import type { Exchange, Settle } from './exchanges/exchange.ts';
+import { OneShotExchange } from './exchanges/one-shot-exchange.ts';
+import type { Gate, SendOptions } from './options.ts';
+import { abortedError } from './dispatch/outcome.ts';
+import { ReadExchange } from './exchanges/read-exchange.ts';
+import { parseRequestId } from './exchanges/request-id.ts';
+import { SessionExchange } from './exchanges/session-exchange.ts';
+import { SessionPool } from './exchanges/session-pool.ts';
 
 /**
  * Enough sessions to renew the maximum number of tickets (holders and waiters of locks) in one

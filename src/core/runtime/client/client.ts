@@ -1,7 +1,7 @@
-import type { Operation, ReplyTo } from '../../logic/kv/operations/index.js';
-import type { AnswerTo, RequestKind, RequestOf } from '../../logic/wire/requests.js';
-import type { Settle } from './exchanges/exchange.js';
-import type { SendOptions } from './options.js';
+import type { Operation, ReplyTo } from '../../logic/kv/operations/index.ts';
+import type { AnswerTo, RequestKind, RequestOf } from '../../logic/wire/requests.ts';
+import type { Settle } from './exchanges/exchange.ts';
+import type { SendOptions } from './options.ts';
 
 /**
  * A request that is not an operation on the store: a read, or an administrative request such as

@@ -1,7 +1,7 @@
 /** Waits for a successor that is starting, catching up or has a slow disk. */
 
-import { errorIdOf } from '../../base/errors.js';
-import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
+import { errorIdOf } from '../../base/errors.ts';
+import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.ts';
 
 const PAUSE_MS = 100;
 

@@ -1,35 +1,35 @@
 /** The client for code inside omnikv. Programs use `omnikv/client`, whose entry point is api/. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_CLIENT_SESSIONS } from '../../base/limits.js';
-import { CallbackClient } from './callback-client.js';
-import { Client } from './client.js';
-import { AddressBook } from './dispatch/address-book.js';
-import type { HandleOptions } from './options.js';
-import { realPorts } from './real-ports.js';
-import { socketConnector } from './dispatch/socket-connector.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_CLIENT_SESSIONS } from '../../base/limits.ts';
+import { CallbackClient } from './callback-client.ts';
+import { Client } from './client.ts';
+import { AddressBook } from './dispatch/address-book.ts';
+import type { HandleOptions } from './options.ts';
+import { realPorts } from './real-ports.ts';
+import { socketConnector } from './dispatch/socket-connector.ts';
 
-export type { Client, Request, ResponseTo } from './client.js';
+export type { Client, Request, ResponseTo } from './client.ts';
 export type {
   ClientPorts,
   ConnectionHandlers,
   Connector,
   NodeConnection,
   NodeHello,
-} from './dispatch/connector.js';
-export type { CallOptions, HandleOptions, ScanOptions, SendOptions } from './options.js';
-export { repeatHandOver } from './hand-over.js';
-export { persistentClient } from './persistent-client.js';
-export { ConditionFailedError, expectReply, nodeStatus } from './results.js';
-export { scanAll, scanPages, type ScanPage } from './scan-pages.js';
-export { formatRequestId, parseRequestId, type RequestId } from './exchanges/request-id.js';
-export { checkKey, checkValue } from '../../logic/kv/model/validate.js';
-export { MAX_U64, parseU64, type Value } from '../../logic/kv/model/value.js';
-export type { OperationReply } from '../../logic/kv/operations/command.js';
-export type { VersionedValue } from '../../logic/kv/model/value.js';
-export type { Condition, Operation } from '../../logic/kv/operations/index.js';
-export type { Consistency, ScanItem } from '../../logic/wire/client-messages.js';
-export type { NodeStatus } from '../../logic/wire/node-status.js';
+} from './dispatch/connector.ts';
+export type { CallOptions, HandleOptions, ScanOptions, SendOptions } from './options.ts';
+export { repeatHandOver } from './hand-over.ts';
+export { persistentClient } from './persistent-client.ts';
+export { ConditionFailedError, expectReply, nodeStatus } from './results.ts';
+export { scanAll, scanPages, type ScanPage } from './scan-pages.ts';
+export { formatRequestId, parseRequestId, type RequestId } from './exchanges/request-id.ts';
+export { checkKey, checkValue } from '../../logic/kv/model/validate.ts';
+export { MAX_U64, parseU64, type Value } from '../../logic/kv/model/value.ts';
+export type { OperationReply } from '../../logic/kv/operations/command.ts';
+export type { VersionedValue } from '../../logic/kv/model/value.ts';
+export type { Condition, Operation } from '../../logic/kv/operations/index.ts';
+export type { Consistency, ScanItem } from '../../logic/wire/client-messages.ts';
+export type { NodeStatus } from '../../logic/wire/node-status.ts';
 
 /**
  * Returns a client that connects on its first call. Throws OMNIKV_USAGE for invalid options.

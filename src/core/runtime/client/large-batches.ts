@@ -7,31 +7,31 @@
  * run after it (G10).
  */
 
-import { arrayOfBytes } from '../../base/codec/byte-string.js';
-import { errorIdOf, OmnikvError, reasonOf, UnknownOutcomeError } from '../../base/errors.js';
-import { lastAnswerOf } from '../../logic/redis-commands/batch/answers.js';
+import { arrayOfBytes } from '../../base/codec/byte-string.ts';
+import { errorIdOf, OmnikvError, reasonOf, UnknownOutcomeError } from '../../base/errors.ts';
+import { lastAnswerOf } from '../../logic/redis-commands/batch/answers.ts';
 import {
   allowHeldReply,
   encodeBatch,
   ownUnit,
   uploadReference,
-} from '../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
+} from '../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
 import {
   decodeResults,
   nextStepOf,
   resultsAt,
   type HeldReply,
-} from '../../logic/redis-commands/batch/results.js';
-import { MAX_REDIS_ENTRY_BYTES } from '../../logic/kv/model/format-constants.js';
-import type { RedisBatch } from '../../logic/kv/operations/redis.js';
-import { REDIS_PART_BYTES } from '../../base/limits.js';
-import type { RequestOf } from '../../logic/wire/requests.js';
-import { Client, type Request, type ResponseTo, type Sender } from './client.js';
-import type { Settle } from './exchanges/exchange.js';
-import { fetchParts } from './fetch-parts.js';
-import { longReadOptions } from './long-read.js';
-import type { SendOptions } from './options.js';
+} from '../../logic/redis-commands/batch/results.ts';
+import { MAX_REDIS_ENTRY_BYTES } from '../../logic/kv/model/format-constants.ts';
+import type { RedisBatch } from '../../logic/kv/operations/redis.ts';
+import { REDIS_PART_BYTES } from '../../base/limits.ts';
+import type { RequestOf } from '../../logic/wire/requests.ts';
+import { Client, type Request, type ResponseTo, type Sender } from './client.ts';
+import type { Settle } from './exchanges/exchange.ts';
+import { fetchParts } from './fetch-parts.ts';
+import { longReadOptions } from './long-read.ts';
+import type { SendOptions } from './options.ts';
 
 type Results = ResponseTo<RedisBatch>;
 

@@ -1,8 +1,8 @@
 /** The types of the options and results of client calls. */
 
-import type { Endpoints } from '../../base/endpoint.js';
-import type { CallSignal } from './dispatch/cancellation.js';
-import type { ClientPorts, Connector } from './dispatch/connector.js';
+import type { Endpoints } from '../../base/endpoint.ts';
+import type { CallSignal } from './dispatch/cancellation.ts';
+import type { ClientPorts, Connector } from './dispatch/connector.ts';
 
 declare global {
   /** Declared here so that programs compile without the type libraries of Node and the DOM. */

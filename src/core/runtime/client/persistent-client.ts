@@ -6,11 +6,11 @@
  * same session and sequence number, or the same request id, and the cluster applies it at most once.
  */
 
-import { UnknownOutcomeError } from '../../base/errors.js';
-import { LONG_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
-import { Client } from './client.js';
-import { actionAfter } from './dispatch/outcome.js';
-import type { SendOptions } from './options.js';
+import { UnknownOutcomeError } from '../../base/errors.ts';
+import { LONG_COMMAND_TIMEOUT_MS } from '../../base/limits.ts';
+import { Client } from './client.ts';
+import { actionAfter } from './dispatch/outcome.ts';
+import type { SendOptions } from './options.ts';
 
 export interface PersistenceOptions {
   /** The default deadline of the wrapped client. A request with a shorter deadline keeps it. */

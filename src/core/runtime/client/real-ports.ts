@@ -1,6 +1,6 @@
-import { nodeRandom } from '../../io/platform/node/node-random.js';
-import { realClock, realScheduler } from '../../io/platform/node/real-time.js';
-import type { ClientPorts } from './dispatch/connector.js';
+import { nodeRandom } from '../../io/platform/node/node-random.ts';
+import { realClock, realScheduler } from '../../io/platform/node/real-time.ts';
+import type { ClientPorts } from './dispatch/connector.ts';
 
 export const realPorts: ClientPorts = {
   clock: realClock,

@@ -3,12 +3,12 @@
  * snapshot: a key that changes during the scan appears as its page saw it.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { checkScanBounds } from '../../logic/kv/model/validate.js';
-import { MAX_SCAN_LIMIT } from '../../base/limits.js';
-import type { ScanItem, ScanRange } from '../../logic/wire/client-messages.js';
-import type { Client } from './client.js';
-import type { ScanOptions } from './options.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { checkScanBounds } from '../../logic/kv/model/validate.ts';
+import { MAX_SCAN_LIMIT } from '../../base/limits.ts';
+import type { ScanItem, ScanRange } from '../../logic/wire/client-messages.ts';
+import type { Client } from './client.ts';
+import type { ScanOptions } from './options.ts';
 
 export interface ScanPage {
   readonly items: readonly ScanItem[];

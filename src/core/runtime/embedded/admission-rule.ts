@@ -12,10 +12,10 @@
  * founds it, and the others adopt the time that it has chosen for the restore (F13).
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { wrongMachine } from '../../logic/kv/application.js';
-import type { MachineStatus } from './node-contact.js';
-import { idsOf, lostData, type Origin, type TextByNode } from './node-directory.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { wrongMachine } from '../../logic/kv/application.ts';
+import type { MachineStatus } from './node-contact.ts';
+import { idsOf, lostData, type Origin, type TextByNode } from './node-directory.ts';
 
 export type Verdict =
   | {

@@ -1,16 +1,16 @@
 /** Converts the arguments, results and errors of `submit` and `read` at the user's boundary. */
 
-import { renderAll } from '../../base/advice/index.js';
-import { wrongCall } from '../client/kv/program-error.js';
-import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
-import { EFFECTS_LEVEL } from '../../logic/kv/model/format-constants.js';
-import { SHED_MESSAGE, type MachineReply } from '../../logic/kv/operations/machine.js';
-import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.js';
-import { isThenable } from '../../logic/machine/machine-state.js';
-import type { ErrorClass } from '../../logic/machine/machine.js';
-import { NotData } from '../../logic/machine/not-data.js';
-import { readOnlyView } from '../../logic/machine/read-only-view.js';
-import { reviveThrown } from '../../logic/machine/thrown.js';
+import { renderAll } from '../../base/advice/index.ts';
+import { wrongCall } from '../client/kv/program-error.ts';
+import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.ts';
+import { EFFECTS_LEVEL } from '../../logic/kv/model/format-constants.ts';
+import { SHED_MESSAGE, type MachineReply } from '../../logic/kv/operations/machine.ts';
+import { decodeData, encodeData, type Purpose } from '../../logic/machine/data-codec.ts';
+import { isThenable } from '../../logic/machine/machine-state.ts';
+import type { ErrorClass } from '../../logic/machine/machine.ts';
+import { NotData } from '../../logic/machine/not-data.ts';
+import { readOnlyView } from '../../logic/machine/read-only-view.ts';
+import { reviveThrown } from '../../logic/machine/thrown.ts';
 
 const WAIT_FOR_MAJORITY = 'Call again once a majority of the nodes runs.';
 

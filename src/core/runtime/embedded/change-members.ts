@@ -2,11 +2,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { READ_INDEX } from '../client/coordination/read-index.js';
-import type { Connector } from '../client/dispatch/connector.js';
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.js';
-import type { Configuration } from '../../base/membership.js';
-import { askOnce, askStatus } from './node-contact.js';
+import { READ_INDEX } from '../client/coordination/read-index.ts';
+import type { Connector } from '../client/dispatch/connector.ts';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../base/errors.ts';
+import type { Configuration } from '../../base/membership.ts';
+import { askOnce, askStatus } from './node-contact.ts';
 
 export interface MemberChange {
   /** Distinct ids in ascending order. */

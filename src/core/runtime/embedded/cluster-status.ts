@@ -1,10 +1,10 @@
 /** Collects the answers of `node.status()` and `statusOf` from the members. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { compareLogs } from '../../logic/omnipaxos/model/ballot.js';
-import type { Connector } from '../client/dispatch/connector.js';
-import { askStatus, type Progress } from './node-contact.js';
-import type { ClusterStatus, MemberStatus, NodeStatus } from './replicated-node.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { compareLogs } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Connector } from '../client/dispatch/connector.ts';
+import { askStatus, type Progress } from './node-contact.ts';
+import type { ClusterStatus, MemberStatus, NodeStatus } from './replicated-node.ts';
 
 export const STATUS_DEADLINE_MS = 1_000;
 

@@ -5,15 +5,15 @@
  * of another shard would otherwise mix the two logs. Only the founders' directory ids differ.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { Configuration } from '../../base/membership.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import type { Connector } from '../client/dispatch/connector.js';
-import { askStatus, type MachineStatus } from './node-contact.js';
-import { idsOf } from './node-directory.js';
-import type { EmbeddedSettings } from './settings.js';
-import type { Startup } from './startup.js';
-import { whileTellingStatus } from './status-server.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { Configuration } from '../../base/membership.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import type { Connector } from '../client/dispatch/connector.ts';
+import { askStatus, type MachineStatus } from './node-contact.ts';
+import { idsOf } from './node-directory.ts';
+import type { EmbeddedSettings } from './settings.ts';
+import type { Startup } from './startup.ts';
+import { whileTellingStatus } from './status-server.ts';
 
 /** Once a peer has confirmed the cluster, a peer that hangs delays the start by this much. */
 const SILENT_PEER_MS = 1_000;

@@ -2,12 +2,12 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { OmnikvError } from '../../base/errors.js';
-import { decodeData } from '../../logic/machine/data-codec.js';
-import type { MachineApplication } from '../../logic/machine/application/machine-application.js';
-import { AppliedCommands, type DecidedLog } from '../replica/outcomes/applied-commands.js';
-import { notFinished } from './calls.js';
-import type { AppliedCommand } from './replicated-node.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { decodeData } from '../../logic/machine/data-codec.ts';
+import type { MachineApplication } from '../../logic/machine/application/machine-application.ts';
+import { AppliedCommands, type DecidedLog } from '../replica/outcomes/applied-commands.ts';
+import { notFinished } from './calls.ts';
+import type { AppliedCommand } from './replicated-node.ts';
 
 export interface FeedSource {
   readonly log: DecidedLog;

@@ -2,16 +2,16 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { decode, pemBlocks, readPemFile, unusable } from '../../io/certificates/credentials.js';
+import { decode, pemBlocks, readPemFile, unusable } from '../../io/certificates/credentials.ts';
 import {
   createAuthority,
   createKey,
   createKeyFile,
   issueCertificates,
-} from '../../io/certificates/index.js';
-import { checkArgument } from '../client/kv/call-check.js';
-import { wrongCall } from '../client/kv/program-error.js';
-import { isNodeId } from './settings.js';
+} from '../../io/certificates/index.ts';
+import { checkArgument } from '../client/kv/call-check.ts';
+import { wrongCall } from '../client/kv/program-error.ts';
+import { isNodeId } from './settings.ts';
 
 /**
  * Writes `nodeN.pem` into `dir` for each of these ids: the file for the `credentials` option of

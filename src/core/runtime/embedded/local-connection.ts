@@ -1,11 +1,11 @@
 /** A connection from a client to the replica in its own process, without sockets or frames. */
 
-import type { ConnectionHandlers, NodeConnection } from '../client/dispatch/connector.js';
-import type { Replica } from '../replica/replica.js';
-import type { ReplySink } from '../replica/requests/request.js';
-import { serveHandOver } from '../server/client-service.js';
-import type { ClientRequest, ServerReply } from '../../logic/wire/client-messages.js';
-import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
+import type { ConnectionHandlers, NodeConnection } from '../client/dispatch/connector.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { ReplySink } from '../replica/requests/request.ts';
+import { serveHandOver } from '../server/client-service.ts';
+import type { ClientRequest, ServerReply } from '../../logic/wire/client-messages.ts';
+import { isReplicaRequest } from '../../logic/wire/client-request-codec.ts';
 
 export class LocalConnection implements NodeConnection, ReplySink {
   readonly #replica: Replica;

@@ -13,20 +13,20 @@ import { join } from 'node:path';
 
 import * as z from 'zod/mini';
 
-import { isObject, parseJson } from '../../base/json.js';
-import { OmnikvError } from '../../base/errors.js';
-import { wrongMachine } from '../../logic/kv/application.js';
-import { machine } from '../../io/platform/machine.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import { storageOptionsOf } from '../server/node-storage.js';
+import { isObject, parseJson } from '../../base/json.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { wrongMachine } from '../../logic/kv/application.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import { storageOptionsOf } from '../server/node-storage.ts';
 import {
   IDENTITY_FILE,
   isDataAbsent,
   replaceDataFile,
-} from '../../io/storage/directory/data-directory.js';
-import { corruptData, withIo } from '../../io/storage/format/storage-errors.js';
-import { PersistentStorage } from '../../io/storage/index.js';
-import { isNodeId, type EmbeddedSettings } from './settings.js';
+} from '../../io/storage/directory/data-directory.ts';
+import { corruptData, withIo } from '../../io/storage/format/storage-errors.ts';
+import { PersistentStorage } from '../../io/storage/index.ts';
+import { isNodeId, type EmbeddedSettings } from './settings.ts';
 
 export type TextByNode = Readonly<Record<number, string>>;
 

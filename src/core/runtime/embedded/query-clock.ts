@@ -1,10 +1,10 @@
 /** Gives a query its context: the index of the last command, and the leader's time. */
 
-import type { LogTime } from '../../logic/kv/application.js';
-import type { MachineApplication } from '../../logic/machine/application/machine-application.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import { notFinished } from './calls.js';
-import type { QueryContext } from './replicated-node.js';
+import type { LogTime } from '../../logic/kv/application.ts';
+import type { MachineApplication } from '../../logic/machine/application/machine-application.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import { notFinished } from './calls.ts';
+import type { QueryContext } from './replicated-node.ts';
 
 export class QueryClock {
   /** Whether the last query has read a time, so that its value can change without a command. */

@@ -1,8 +1,8 @@
 /** The public types of `replicate`. */
 
-import type { CallOptions } from '../client/options.js';
-import type { OmnikvError } from '../../base/errors.js';
-import type { CommandOf, ResultOf } from '../../logic/machine/command-machine.js';
+import type { CallOptions } from '../client/options.ts';
+import type { OmnikvError } from '../../base/errors.ts';
+import type { CommandOf, ResultOf } from '../../logic/machine/command-machine.ts';
 
 /** Receives a node's events, such as elections and lost connections. `console` is one. */
 export interface NodeLogger {

@@ -5,11 +5,11 @@
  * `Origin` lets each founder write the same first snapshot before it votes.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { PersistentStorage } from '../../io/storage/index.js';
-import type { AnyMachine } from '../../logic/machine/machine.js';
-import type { Admission, Origin } from './node-directory.js';
-import type { EmbeddedSettings } from './settings.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { PersistentStorage } from '../../io/storage/index.ts';
+import type { AnyMachine } from '../../logic/machine/machine.ts';
+import type { Admission, Origin } from './node-directory.ts';
+import type { EmbeddedSettings } from './settings.ts';
 
 export interface RestoreSource {
   /** The same for all copies of the source. */

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 
-import { isObject } from '../../base/json.js';
-import { readCredentials, unusable } from '../../io/certificates/credentials.js';
-import { checkArgument, nameOf } from '../client/kv/call-check.js';
-import { wrongCall } from '../client/kv/program-error.js';
+import { isObject } from '../../base/json.ts';
+import { readCredentials, unusable } from '../../io/certificates/credentials.ts';
+import { checkArgument, nameOf } from '../client/kv/call-check.ts';
+import { wrongCall } from '../client/kv/program-error.ts';
 import {
   formatEndpoint,
   isWildcard,
@@ -14,17 +14,17 @@ import {
   readTcpEndpoint,
   unixEndpoint,
   type Endpoint,
-} from '../../base/endpoint.js';
-import type { Credentials } from '../../base/identity.js';
+} from '../../base/endpoint.ts';
+import type { Credentials } from '../../base/identity.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_ELECTION_TICK_TIMEOUT,
   MAX_PID,
   TICK_MS,
-} from '../../base/limits.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import { checkSocketPath } from '../../io/transport/unix-address.js';
-import type { ReplicateOptions, StatusOptions } from './replicated-node.js';
+} from '../../base/limits.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import { checkSocketPath } from '../../io/transport/unix-address.ts';
+import type { ReplicateOptions, StatusOptions } from './replicated-node.ts';
 
 export interface EmbeddedSettings {
   readonly machineName: string;

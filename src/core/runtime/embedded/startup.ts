@@ -3,10 +3,10 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
-import { EXIT } from '../../base/exit-status.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import type { EmbeddedSettings } from './settings.js';
+import { OmnikvError, UnknownOutcomeError } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit-status.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import type { EmbeddedSettings } from './settings.ts';
 
 const POLL_MS = 25;
 /** A longer wait is reported once, so that the program does not seem to hang. */

@@ -1,13 +1,13 @@
 /** Asks the nodes of a machine for their status, without being one of them. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { isObject } from '../../base/json.js';
-import { wrongCall } from '../client/kv/program-error.js';
-import { askProgress, clusterStatusOf, STATUS_DEADLINE_MS } from './cluster-status.js';
-import { connectorOf } from './node-contact.js';
-import type { ClusterStatus, StatusOptions } from './replicated-node.js';
-import { contactOf } from './settings.js';
-import { withDeadline } from './waiting.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { isObject } from '../../base/json.ts';
+import { wrongCall } from '../client/kv/program-error.ts';
+import { askProgress, clusterStatusOf, STATUS_DEADLINE_MS } from './cluster-status.ts';
+import { connectorOf } from './node-contact.ts';
+import type { ClusterStatus, StatusOptions } from './replicated-node.ts';
+import { contactOf } from './settings.ts';
+import { withDeadline } from './waiting.ts';
 
 export async function askCluster(
   machine: { readonly name: string },

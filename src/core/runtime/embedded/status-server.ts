@@ -1,17 +1,17 @@
 /** Answers `status` for nodes that must not take part in this node's cluster, or not yet. */
 
-import { MAX_INIT_NODES } from '../../base/limits.js';
-import { machine } from '../../io/platform/machine.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
-import { nodeSocketFiles } from '../../io/platform/node/socket-file.js';
-import { connectionLimits } from '../../io/transport/connection-limits.js';
-import { SocketServer, type Guests } from '../../io/transport/socket-server.js';
-import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
-import { PROTOCOL_VERSIONS } from '../../logic/wire/index.js';
-import { acceptNodes, Listener, socketPathOf, type MachineStatus } from './node-contact.js';
-import type { EmbeddedSettings } from './settings.js';
-import type { Startup } from './startup.js';
+import { MAX_INIT_NODES } from '../../base/limits.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.ts';
+import { nodeSocketFiles } from '../../io/platform/node/socket-file.ts';
+import { connectionLimits } from '../../io/transport/connection-limits.ts';
+import { SocketServer, type Guests } from '../../io/transport/socket-server.ts';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.ts';
+import { PROTOCOL_VERSIONS } from '../../logic/wire/index.ts';
+import { acceptNodes, Listener, socketPathOf, type MachineStatus } from './node-contact.ts';
+import type { EmbeddedSettings } from './settings.ts';
+import type { Startup } from './startup.ts';
 
 /** Rejects every request but `status` with `reason`, after which a client tries another node. */
 export function statusService(

@@ -1,6 +1,6 @@
 /** Lets calls wait for a node's state to change, within their deadlines. */
 
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError } from '../../base/errors.ts';
 
 /** `setTimeout` fires at once for a longer delay. */
 const MAX_TIMER_MS = 2 ** 31 - 1;

@@ -3,14 +3,14 @@
  * Redis rounds, clock entries, stamps and writes enter the log.
  */
 
-import type { ReplicaParts } from './replica-parts.js';
+import type { ReplicaParts } from './replica-parts.ts';
 import {
   dispositionOf,
   isAdopted,
   notReady,
   SERVE,
   type Disposition,
-} from './requests/leadership.js';
+} from './requests/leadership.ts';
 
 /**
  * Appends the writes that are waiting, and starts the confirmation of the reads. Returns true if

@@ -6,24 +6,24 @@
  * make the state diverge from that of nodes which applied it (D4).
  */
 
-import { assertRule } from '../../base/assert.js';
-import { hasEqualBytes } from '../../base/bytes.js';
-import { SLICE_MS } from '../../base/limits.js';
+import { assertRule } from '../../base/assert.ts';
+import { hasEqualBytes } from '../../base/bytes.ts';
+import { SLICE_MS } from '../../base/limits.ts';
 import type {
   Command,
   CommandReply,
   EffectsCommand,
   SlicedCommand,
-} from '../../logic/kv/operations/command.js';
-import type { Clock } from '../../io/platform/ports/index.js';
-import { isClockEntry, isEffectsEntry } from '../../logic/kv/operations/command-codec.js';
-import { wrongTypeIn } from '../../logic/kv/operations/replies.js';
-import { decodeEntry } from './outcomes/decode-entry.js';
-import type { RecordedOutcomes } from './outcomes/recorded-outcomes.js';
-import type { Consensus } from './ports/consensus.js';
-import type { Proposal } from './requests/request.js';
-import type { Snapshots } from './snapshot/snapshots.js';
-import type { StateMachine } from './ports/state-machine.js';
+} from '../../logic/kv/operations/command.ts';
+import type { Clock } from '../../io/platform/ports/index.ts';
+import { isClockEntry, isEffectsEntry } from '../../logic/kv/operations/command-codec.ts';
+import { wrongTypeIn } from '../../logic/kv/operations/replies.ts';
+import { decodeEntry } from './outcomes/decode-entry.ts';
+import type { RecordedOutcomes } from './outcomes/recorded-outcomes.ts';
+import type { Consensus } from './ports/consensus.ts';
+import type { Proposal } from './requests/request.ts';
+import type { Snapshots } from './snapshot/snapshots.ts';
+import type { StateMachine } from './ports/state-machine.ts';
 
 /** How many entries are decoded before the first of them is applied. */
 const GROUP_SIZE = 64;

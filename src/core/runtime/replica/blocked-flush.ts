@@ -7,8 +7,8 @@
  * disk is no better. The follower therefore stops its protocol clock until the leader has recovered.
  */
 
-import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../base/limits.js';
-import type { Consensus } from './ports/consensus.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../base/limits.ts';
+import type { Consensus } from './ports/consensus.ts';
 
 /** A shorter freeze does not outlast a heartbeat round. */
 const MIN_BLOCKED_MS = DEFAULT_ELECTION_TICK_TIMEOUT * TICK_MS;

@@ -7,7 +7,7 @@
  * little later. No other message is delayed.
  */
 
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
 
 export class DecideDelay {
   /** The latest delayed Decide for each peer. */

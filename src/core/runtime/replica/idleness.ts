@@ -1,7 +1,7 @@
 /** Detects that a node has nothing to do, and uses that time to sort its keys for scans. */
 
-import { IDLE_AFTER_TICKS } from '../../base/limits.js';
-import type { ReplicaParts } from './replica-parts.js';
+import { IDLE_AFTER_TICKS } from '../../base/limits.ts';
+import type { ReplicaParts } from './replica-parts.ts';
 
 export class Idleness {
   readonly #parts: ReplicaParts;

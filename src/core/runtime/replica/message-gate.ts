@@ -3,11 +3,11 @@
  * because the protocol tolerates message loss (N9).
  */
 
-import type { Ballot } from '../../logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
-import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
-import type { Consensus } from './ports/consensus.js';
-import type { Proposer } from './requests/proposer.js';
+import type { Ballot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
+import type { DiskRoom } from '../../io/storage/directory/disk-reserve.ts';
+import type { Consensus } from './ports/consensus.ts';
+import type { Proposer } from './requests/proposer.ts';
 
 export interface MessageGateOptions {
   readonly consensus: Pick<Consensus, 'status' | 'getAcceptedIdx'>;

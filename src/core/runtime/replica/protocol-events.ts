@@ -1,7 +1,7 @@
 /** What a change of the leader, the quorum or the members means for a replica's pending writes. */
 
-import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
-import type { ReplicaParts } from './replica-parts.js';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.ts';
+import type { ReplicaParts } from './replica-parts.ts';
 
 /** Handles the protocol's new events, and passes them to the host. Returns false if there are none. */
 export function handleEvents(parts: ReplicaParts): boolean {

@@ -1,9 +1,9 @@
 /** Writes protocol events to the node's diagnostic log. */
 
-import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
-import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import type { ReplicaPorts } from './ports/replica-ports.js';
+import { formatBallot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import type { ReplicaPorts } from './ports/replica-ports.ts';
 
 type BallotEvent = Extract<ProtocolEvent, { readonly ballot: unknown }>;
 

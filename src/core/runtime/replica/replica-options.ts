@@ -1,23 +1,23 @@
 /** The options of a replica, and the callbacks through which it reports to its host. */
 
-import type { Audience } from '../../base/advice/index.js';
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
-import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.js';
-import type { Storage } from '../../logic/omnipaxos/model/storage-port.js';
-import type { DiskRoom } from '../../io/storage/directory/disk-reserve.js';
-import type { KeptLog } from '../../io/storage/kept/kept-log.js';
-import type { SideMessage } from '../../logic/wire/relay-codec.js';
-import type { Consensus } from './ports/consensus.js';
-import type { SpareDisk } from './redis/capacity.js';
-import type { Scrypt } from './redis/chosen-passwords.js';
-import type { MemoryBudget } from './requests/headroom.js';
-import type { TableLimits } from './requests/proposer.js';
-import type { ReturnTiming } from './requests/return-wait.js';
-import type { SnapshotSettings } from './snapshot/snapshots.js';
-import type { ReplicaPorts } from './ports/replica-ports.js';
-import type { StateMachine } from './ports/state-machine.js';
-import type { DowntimePorts } from './time/last-reading.js';
-import type { ChangeHistorySizes } from './watch/change-history.js';
+import type { Audience } from '../../base/advice/index.ts';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
+import type { ProtocolEvent } from '../../logic/omnipaxos/omnipaxos.ts';
+import type { Storage } from '../../logic/omnipaxos/model/storage-port.ts';
+import type { DiskRoom } from '../../io/storage/directory/disk-reserve.ts';
+import type { KeptLog } from '../../io/storage/kept/kept-log.ts';
+import type { SideMessage } from '../../logic/wire/relay-codec.ts';
+import type { Consensus } from './ports/consensus.ts';
+import type { SpareDisk } from './redis/capacity.ts';
+import type { Scrypt } from './redis/chosen-passwords.ts';
+import type { MemoryBudget } from './requests/headroom.ts';
+import type { TableLimits } from './requests/proposer.ts';
+import type { ReturnTiming } from './requests/return-wait.ts';
+import type { SnapshotSettings } from './snapshot/snapshots.ts';
+import type { ReplicaPorts } from './ports/replica-ports.ts';
+import type { StateMachine } from './ports/state-machine.ts';
+import type { DowntimePorts } from './time/last-reading.ts';
+import type { ChangeHistorySizes } from './watch/change-history.ts';
 
 export interface ReplicaHandlers {
   /** Receives the protocol messages that are ready to send, each to the node in its `to`. */

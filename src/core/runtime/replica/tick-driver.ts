@@ -11,8 +11,8 @@
  * input. Sleeping delays nothing.
  */
 
-import { MAX_TICKS_AT_ONCE } from '../../base/limits.js';
-import type { Clock, Scheduler, Timer } from '../../io/platform/ports/index.js';
+import { MAX_TICKS_AT_ONCE } from '../../base/limits.ts';
+import type { Clock, Scheduler, Timer } from '../../io/platform/ports/index.ts';
 
 export interface TickDriverOptions {
   readonly tickMs: number;

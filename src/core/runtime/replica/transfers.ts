@@ -5,10 +5,10 @@
  * therefore sends receipts. They travel in the other direction, and so do not wait behind that data.
  */
 
-import { TICK_MS } from '../../base/limits.js';
-import type { Clock } from '../../io/platform/ports/index.js';
-import type { TransferNotice } from '../../logic/wire/relay-codec.js';
-import type { Consensus } from './ports/consensus.js';
+import { TICK_MS } from '../../base/limits.ts';
+import type { Clock } from '../../io/platform/ports/index.ts';
+import type { TransferNotice } from '../../logic/wire/relay-codec.ts';
+import type { Consensus } from './ports/consensus.ts';
 
 /** Less data than this since a peer's last heartbeat does not hold up its next one. */
 const BULK_BYTES = 16 * 1_024;

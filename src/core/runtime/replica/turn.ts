@@ -4,10 +4,10 @@
  * gets its result only after its entry is decided and applied (P8).
  */
 
-import type { StoragePosition } from '../../logic/omnipaxos/model/ballot.js';
-import { admitRequests } from './admission.js';
-import { handleEvents } from './protocol-events.js';
-import type { PartsOwner, ReplicaParts } from './replica-parts.js';
+import type { StoragePosition } from '../../logic/omnipaxos/model/ballot.ts';
+import { admitRequests } from './admission.ts';
+import { handleEvents } from './protocol-events.ts';
+import type { PartsOwner, ReplicaParts } from './replica-parts.ts';
 
 export class Turn {
   readonly #parts: ReplicaParts;

@@ -6,11 +6,11 @@
  * out, but it rejects the request while it has any sign that one of them is alive (M21).
  */
 
-import { ABANDON_SILENCE_MS, NARROWING_MS } from '../../base/limits.js';
-import type { PeerLinks } from '../../io/transport/peer-links.js';
-import type { RequestOf } from '../../logic/wire/requests.js';
-import type { Replica } from '../replica/replica.js';
-import type { Refusal } from '../replica/requests/request.js';
+import { ABANDON_SILENCE_MS, NARROWING_MS } from '../../base/limits.ts';
+import type { PeerLinks } from '../../io/transport/peer-links.ts';
+import type { RequestOf } from '../../logic/wire/requests.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { Refusal } from '../replica/requests/request.ts';
 
 export interface Survivor {
   readonly pid: number;

@@ -9,10 +9,10 @@
 
 import { parseArgs } from 'node:util';
 
-import { requireHttpAddress, type HttpAddress } from '../../io/config/http-address.js';
-import { zoneOfEnvironment, type PlacementFlags } from '../../io/config/placement.js';
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_PID } from '../../base/limits.js';
+import { requireHttpAddress, type HttpAddress } from '../../io/config/http-address.ts';
+import { zoneOfEnvironment, type PlacementFlags } from '../../io/config/placement.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_PID } from '../../base/limits.ts';
 
 export interface ServerArguments {
   /** The cluster directory. */

@@ -7,13 +7,13 @@
  * a thousandth of its time.
  */
 
-import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import type { Clock } from '../../io/platform/ports/index.js';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import type { Clock } from '../../io/platform/ports/index.ts';
 import {
   DIGEST_VALUE_LENGTH,
   MAX_DIGEST_KEYS,
   MAX_DIGEST_KEYS_AT_WORK,
-} from '../../base/limits.js';
+} from '../../base/limits.ts';
 
 type State = Pick<KvStateMachine, 'appliedIdx' | 'digest' | 'isReadable'> & {
   readonly store: Pick<KvStateMachine['store'], 'keyCount' | 'valueLength'> & {

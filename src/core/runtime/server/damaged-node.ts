@@ -1,14 +1,14 @@
 /** What a running node does about damage to its files that it cannot repair (D50, M32). */
 
-import { bytesOfHex } from '../../base/bytes.js';
-import type { Endpoint } from '../../base/endpoint.js';
-import type { Credentials } from '../../base/identity.js';
-import type { LiveNode } from '../../base/live-node.js';
-import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
-import { ClientConnection } from '../../io/transport/client-connection.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import type { NodeAccess } from './access/node-access.js';
-import type { NodeHost } from './node-host.js';
+import { bytesOfHex } from '../../base/bytes.ts';
+import type { Endpoint } from '../../base/endpoint.ts';
+import type { Credentials } from '../../base/identity.ts';
+import type { LiveNode } from '../../base/live-node.ts';
+import type { Scheduler, Timer } from '../../io/platform/ports/index.ts';
+import { ClientConnection } from '../../io/transport/client-connection.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import type { NodeAccess } from './access/node-access.ts';
+import type { NodeHost } from './node-host.ts';
 
 const ASK_EVERY_MS = 1_000;
 const ASK_MS = 10_000;

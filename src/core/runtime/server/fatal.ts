@@ -14,13 +14,13 @@ import {
   type Action,
   type Advice,
   type Supervision,
-} from '../../base/advice/index.js';
-import { AssertionError } from '../../base/assert.js';
-import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
-import { systemError } from '../../base/system-error.js';
-import { failureFileOf, type FailureFile } from '../../io/config/run-file.js';
-import { withOwnerAdvice } from '../../io/platform/node/ownership.js';
-import { exitAudience } from '../../io/platform/supervisor.js';
+} from '../../base/advice/index.ts';
+import { AssertionError } from '../../base/assert.ts';
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { systemError } from '../../base/system-error.ts';
+import { failureFileOf, type FailureFile } from '../../io/config/run-file.ts';
+import { withOwnerAdvice } from '../../io/platform/node/ownership.ts';
+import { exitAudience } from '../../io/platform/supervisor.ts';
 
 /** Matches the error codes of system calls; see errno(3). */
 const ERRNO = /^E[A-Z0-9]+$/;

@@ -8,10 +8,10 @@
  * fault injection must never stop a node.
  */
 
-import { readLinksFile, type LinksFile } from '../../io/config/links-file.js';
-import type { FileSystem, Logger } from '../../io/platform/ports/index.js';
-import type { PeerLinks } from '../../io/transport/peer-links.js';
-import type { FaultyDisk } from './faulty-disk.js';
+import { readLinksFile, type LinksFile } from '../../io/config/links-file.ts';
+import type { FileSystem, Logger } from '../../io/platform/ports/index.ts';
+import type { PeerLinks } from '../../io/transport/peer-links.ts';
+import type { FaultyDisk } from './faulty-disk.ts';
 
 export interface FaultLoaderOptions {
   readonly pid: number;

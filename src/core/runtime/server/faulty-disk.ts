@@ -19,8 +19,8 @@ import type {
   Scheduler,
   SyncPace,
   Timer,
-} from '../../io/platform/ports/index.js';
-import type { DiskFault } from '../../logic/wire/disk-fault.js';
+} from '../../io/platform/ports/index.ts';
+import type { DiskFault } from '../../logic/wire/disk-fault.ts';
 
 /** The ports through which a storage reaches the disk. */
 export interface DiskPorts {

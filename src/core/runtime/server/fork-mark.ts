@@ -7,10 +7,10 @@
 
 import { join, resolve } from 'node:path';
 
-import { advice, omnikv, replaceNodes, type Audience } from '../../base/advice/index.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import type { FileSystem, Logger } from '../../io/platform/ports/index.js';
-import { replaceDataFile } from '../../io/storage/directory/data-directory.js';
+import { advice, omnikv, replaceNodes, type Audience } from '../../base/advice/index.ts';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { FileSystem, Logger } from '../../io/platform/ports/index.ts';
+import { replaceDataFile } from '../../io/storage/directory/data-directory.ts';
 
 interface ForkMarkOptions {
   readonly fileSystem: FileSystem;

@@ -6,9 +6,9 @@
  * little CPU time it would never reach the end of a growing log.
  */
 
-import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../../base/limits.js';
-import type { Machine } from '../../io/platform/machine.js';
-import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
+import { LOW_PRIORITY_MS, LOW_PRIORITY_RETRY_MS } from '../../base/limits.ts';
+import type { Machine } from '../../io/platform/machine.ts';
+import type { Scheduler, Timer } from '../../io/platform/ports/index.ts';
 
 export interface LowPriorityStartOptions {
   readonly machine: Pick<Machine, 'setLowPriority'>;

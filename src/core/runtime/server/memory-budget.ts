@@ -1,14 +1,14 @@
 /** Derives how much memory the state may take from the limits of this process, and from what it holds (R12, R13). */
 
-import { RAISE_HEAP, renderAdvice, type Audience } from '../../base/advice/index.js';
-import { HeldMemory, type MemoryPorts } from '../../io/platform/memory/held-memory.js';
+import { RAISE_HEAP, renderAdvice, type Audience } from '../../base/advice/index.ts';
+import { HeldMemory, type MemoryPorts } from '../../io/platform/memory/held-memory.ts';
 import {
   CEILING_SHARE,
   gatewayShareOf,
   readProcessMemory,
   type ProcessMemory,
-} from '../../io/platform/memory/memory-limits.js';
-import type { MemoryBudget } from '../replica/requests/headroom.js';
+} from '../../io/platform/memory/memory-limits.ts';
+import type { MemoryBudget } from '../replica/requests/headroom.ts';
 
 const MiB = 1_024 * 1_024;
 /**

@@ -9,29 +9,29 @@ import {
   ensureAuthority,
   ensureNodeCredentials,
   readNodeCredentials,
-} from '../../io/certificates/index.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
-import { reasonOf } from '../../base/errors.js';
-import type { Credentials, Identity } from '../../base/identity.js';
-import { LastReason } from '../../base/last-reason.js';
-import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../base/limits.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
-import type { Logger, Timer } from '../../io/platform/ports/index.js';
-import type { SocketServer } from '../../io/transport/socket-server.js';
-import type { ForwarderOptions } from '../../io/transport/port/forwarder.js';
+} from '../../io/certificates/index.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import type { NetworkConfig } from '../../io/config/network-config.ts';
+import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.ts';
+import { reasonOf } from '../../base/errors.ts';
+import type { Credentials, Identity } from '../../base/identity.ts';
+import { LastReason } from '../../base/last-reason.ts';
+import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../base/limits.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.ts';
+import type { Logger, Timer } from '../../io/platform/ports/index.ts';
+import type { SocketServer } from '../../io/transport/socket-server.ts';
+import type { ForwarderOptions } from '../../io/transport/port/forwarder.ts';
 import {
   callNode,
   type CallService,
   type NodeAnswer,
   type NodeCall,
-} from '../../io/transport/port/node-service.js';
-import type { PskService } from '../../io/transport/port/psk-service.js';
-import { contextOf } from '../../io/transport/tls/tls-connect.js';
-import type { CertificateProblem } from '../../io/transport/tls/tls-context.js';
-import { TlsListener, type TlsListenerCounters } from '../../io/transport/port/tls-listener.js';
+} from '../../io/transport/port/node-service.ts';
+import type { PskService } from '../../io/transport/port/psk-service.ts';
+import { contextOf } from '../../io/transport/tls/tls-connect.ts';
+import type { CertificateProblem } from '../../io/transport/tls/tls-context.ts';
+import { TlsListener, type TlsListenerCounters } from '../../io/transport/port/tls-listener.ts';
 
 export interface NodeNetworkOptions {
   readonly layout: ClusterLayout;

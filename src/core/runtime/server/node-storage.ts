@@ -5,18 +5,18 @@
 
 import { resolve } from 'node:path';
 
-import { restoreShortLog } from '../../base/advice/index.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import type { NodeConfig } from '../../io/config/node-config.js';
-import { adviceFor, OmnikvError } from '../../base/errors.js';
-import { machine } from '../../io/platform/machine.js';
-import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import { nodeRandom } from '../../io/platform/node/node-random.js';
-import { nodeScheduler } from '../../io/platform/node/node-scheduler.js';
-import { MeasuredSyncPace, type SyncObserver } from '../../io/platform/node/measured-sync-pace.js';
-import { nodeClock } from '../../io/platform/node/node-clock.js';
-import type { Logger } from '../../io/platform/ports/index.js';
+import { restoreShortLog } from '../../base/advice/index.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import type { NodeConfig } from '../../io/config/node-config.ts';
+import { adviceFor, OmnikvError } from '../../base/errors.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeAsyncFiles } from '../../io/platform/node/node-async-files.ts';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import { nodeRandom } from '../../io/platform/node/node-random.ts';
+import { nodeScheduler } from '../../io/platform/node/node-scheduler.ts';
+import { MeasuredSyncPace, type SyncObserver } from '../../io/platform/node/measured-sync-pace.ts';
+import { nodeClock } from '../../io/platform/node/node-clock.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
 import {
   adoptMembershipFile,
   bytesCodec,
@@ -25,8 +25,8 @@ import {
   ShortLogError,
   type PersistentStorageOptions,
   type StorageIdentity,
-} from '../../io/storage/index.js';
-import type { FaultyDisk } from './faulty-disk.js';
+} from '../../io/storage/index.ts';
+import type { FaultyDisk } from './faulty-disk.ts';
 
 export interface OpenNodeStorageOptions {
   readonly layout: ClusterLayout;

@@ -3,9 +3,9 @@
  * past. A command on another host cannot read the log file, and asks the node for these.
  */
 
-import { MAX_RECENT_EVENTS } from '../../base/limits.js';
-import type { Clock, Logger } from '../../io/platform/ports/index.js';
-import { SYMPTOM_EVENTS } from '../../logic/wire/node-status.js';
+import { MAX_RECENT_EVENTS } from '../../base/limits.ts';
+import type { Clock, Logger } from '../../io/platform/ports/index.ts';
+import { SYMPTOM_EVENTS } from '../../logic/wire/node-status.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -7,12 +7,12 @@
  * was given up.
  */
 
-import { reasonOf } from '../../base/errors.js';
-import { encodeRescuerFile, readRescuerFile } from '../../io/config/rescuer-file.js';
-import type { FileSystem } from '../../io/platform/ports/index.js';
-import { replaceDataFile } from '../../io/storage/directory/data-directory.js';
-import type { RequestOf } from '../../logic/wire/requests.js';
-import type { Refusal } from '../replica/requests/request.js';
+import { reasonOf } from '../../base/errors.ts';
+import { encodeRescuerFile, readRescuerFile } from '../../io/config/rescuer-file.ts';
+import type { FileSystem } from '../../io/platform/ports/index.ts';
+import { replaceDataFile } from '../../io/storage/directory/data-directory.ts';
+import type { RequestOf } from '../../logic/wire/requests.ts';
+import type { Refusal } from '../replica/requests/request.ts';
 
 export interface RescueAgreementOptions {
   readonly pid: number;

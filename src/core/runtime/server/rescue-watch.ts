@@ -6,10 +6,10 @@
 
 import { stat } from 'node:fs/promises';
 
-import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { isDirectoryHeld } from '../../io/platform/held-directory.js';
-import { sleep } from '../../io/platform/node/real-time.js';
+import { RUN_FILE_CHECK_MS } from '../../base/limits.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { isDirectoryHeld } from '../../io/platform/held-directory.ts';
+import { sleep } from '../../io/platform/node/real-time.ts';
 
 /** The command prints its result in this time after it has freed the lock. */
 const LAST_WORDS_MS = 2_000;

@@ -9,17 +9,17 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 
-import type { Supervision } from '../../base/advice/index.js';
-import { hasCode } from '../../base/errors.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+import type { Supervision } from '../../base/advice/index.ts';
+import { hasCode } from '../../base/errors.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
 import {
   encodeRunDirectoryFile,
   type FailureFile,
   type RunFile,
-} from '../../io/config/run-file.js';
-import { encodeSocketPointer, type SocketPointer } from '../../io/config/socket-pointer.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import { replaceFile, temporaryOf } from '../../io/platform/replace-file.js';
+} from '../../io/config/run-file.ts';
+import { encodeSocketPointer, type SocketPointer } from '../../io/config/socket-pointer.ts';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import { replaceFile, temporaryOf } from '../../io/platform/replace-file.ts';
 
 export class RunDirectory {
   readonly #layout: ClusterLayout;

@@ -15,14 +15,14 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { type ClusterLayout, socketName } from '../../io/config/cluster-layout.js';
-import { unixEndpoint, type UnixEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
-import { tryPrivateDirectory } from '../../io/platform/node/private-directory.js';
-import type { FileSystem, Logger, Scheduler, Timer } from '../../io/platform/ports/index.js';
-import type { SocketServer } from '../../io/transport/socket-server.js';
-import type { RunDirectory } from './run-directory.js';
+import { type ClusterLayout, socketName } from '../../io/config/cluster-layout.ts';
+import { unixEndpoint, type UnixEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { RUN_FILE_CHECK_MS } from '../../base/limits.ts';
+import { tryPrivateDirectory } from '../../io/platform/node/private-directory.ts';
+import type { FileSystem, Logger, Scheduler, Timer } from '../../io/platform/ports/index.ts';
+import type { SocketServer } from '../../io/transport/socket-server.ts';
+import type { RunDirectory } from './run-directory.ts';
 
 export interface RunFileWatchdogOptions {
   readonly layout: ClusterLayout;

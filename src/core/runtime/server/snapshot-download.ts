@@ -8,18 +8,18 @@
 
 import { open, type FileHandle } from 'node:fs/promises';
 
-import { hasCode, reasonOf } from '../../base/errors.js';
+import { hasCode, reasonOf } from '../../base/errors.ts';
 import {
   MAX_SNAPSHOT_PIECES_IN_FLIGHT,
   SNAPSHOT_DOWNLOAD_IDLE_MS,
   SNAPSHOT_PIECE_BYTES,
-} from '../../base/limits.js';
-import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
-import { snapshotFile } from '../../io/storage/index.js';
-import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
-import type { RequestOf } from '../../logic/wire/requests.js';
-import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
-import type { MemorySnapshot } from '../replica/snapshot/memory-snapshot.js';
+} from '../../base/limits.ts';
+import type { Scheduler, Timer } from '../../io/platform/ports/index.ts';
+import { snapshotFile } from '../../io/storage/index.ts';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.ts';
+import type { RequestOf } from '../../logic/wire/requests.ts';
+import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.ts';
+import type { MemorySnapshot } from '../replica/snapshot/memory-snapshot.ts';
 
 const GONE: ServerReplyBody = { kind: 'snapshotBytes', sizeBytes: 0, bytes: new Uint8Array() };
 

@@ -1,11 +1,11 @@
 /** Builds a node's response to `status`. This code is not on the hot path. */
 
-import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
-import type { ElectionStatus, OmniPaxosStatus } from '../../logic/omnipaxos/omnipaxos.js';
-import type { PeerLinks } from '../../io/transport/peer-links.js';
-import type { DialStatus, HeartbeatStatus, LinkStatus } from '../../logic/wire/node-status.js';
-import { roundTripMsTo, type PeerWatch } from './monitor/peer-watch.js';
-import type { ZoneWatch } from './monitor/zone-watch.js';
+import { formatBallot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { ElectionStatus, OmniPaxosStatus } from '../../logic/omnipaxos/omnipaxos.ts';
+import type { PeerLinks } from '../../io/transport/peer-links.ts';
+import type { DialStatus, HeartbeatStatus, LinkStatus } from '../../logic/wire/node-status.ts';
+import { roundTripMsTo, type PeerWatch } from './monitor/peer-watch.ts';
+import type { ZoneWatch } from './monitor/zone-watch.ts';
 
 interface LinkSources {
   readonly links: Pick<PeerLinks, 'isUp' | 'faultTo' | 'failedDial' | 'rttMs' | 'absentForMs'>;

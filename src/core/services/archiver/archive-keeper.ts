@@ -8,28 +8,28 @@
 
 import { readFile } from 'node:fs/promises';
 
-import { adviceOf, OmnikvError } from '../../base/errors.js';
-import { readBackupConfig, retentionOf, type BackupConfig } from '../../io/config/backup-config.js';
-import { failureFileOf } from '../../io/config/run-file.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import type { ArchiverProgress } from '../../management/cluster/directory/archiver-record.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
-import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
-import { ignorePath } from '../../management/cluster/directory/ignore-files.js';
-import { reachesQuorum } from '../../management/cluster/with-credential.js';
-import type { Client } from '../../runtime/client/index.js';
-import { archiveIdOf } from '../../tools/archive/archive-id.js';
+import { adviceOf, OmnikvError } from '../../base/errors.ts';
+import { readBackupConfig, retentionOf, type BackupConfig } from '../../io/config/backup-config.ts';
+import { failureFileOf } from '../../io/config/run-file.ts';
+import { nowMs, sleep } from '../../io/platform/node/real-time.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import type { ArchiverProgress } from '../../management/cluster/directory/archiver-record.ts';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.ts';
+import type { Cluster } from '../../management/cluster/directory/find-cluster.ts';
+import { ignorePath } from '../../management/cluster/directory/ignore-files.ts';
+import { reachesQuorum } from '../../management/cluster/with-credential.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import { archiveIdOf } from '../../tools/archive/archive-id.ts';
 import {
   checkBackup,
   continueArchive,
   setVariables,
   type ArchiveEvent,
-} from '../../tools/archive/index.js';
-import { placeBelow } from '../../tools/archive/successor-places.js';
-import { isBucketUrl, resolveLocation } from '../../tools/object-store/index.js';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../base/limits.js';
+} from '../../tools/archive/index.ts';
+import { placeBelow } from '../../tools/archive/successor-places.ts';
+import { isBucketUrl, resolveLocation } from '../../tools/object-store/index.ts';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../base/limits.ts';
 
 const CHECK_MS = 2_000;
 /** The pause after a failure doubles up to this. */

@@ -2,13 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { RUN_FILE_CHECK_MS } from '../../base/limits.js';
-import { withRemedies } from '../../base/remedies.js';
-import { machine } from '../../io/platform/machine.js';
-import { epochMs } from '../../io/platform/node/real-time.js';
-import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.js';
-import type { CompanionContext } from '../../management/cluster/companions/companion-main.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { RUN_FILE_CHECK_MS } from '../../base/limits.ts';
+import { withRemedies } from '../../base/remedies.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { epochMs } from '../../io/platform/node/real-time.ts';
+import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.ts';
+import type { CompanionContext } from '../../management/cluster/companions/companion-main.ts';
 import {
   findArchiver,
   isBackupConfigured,
@@ -16,13 +16,13 @@ import {
   writeArchiverRecord,
   type ArchiverProgress,
   type ArchiverRecord,
-} from '../../management/cluster/directory/archiver-record.js';
-import { withCliLock } from '../../management/cluster/directory/cli-lock.js';
-import { ensureDirectory } from '../../management/cluster/directory/cluster-files.js';
-import { requireSameCluster } from '../../management/cluster/directory/companion-record.js';
-import { findCluster, type Cluster } from '../../management/cluster/directory/find-cluster.js';
-import { ArchiveKeeper, pause } from './archive-keeper.js';
-import { TakeOver } from './take-over.js';
+} from '../../management/cluster/directory/archiver-record.ts';
+import { withCliLock } from '../../management/cluster/directory/cli-lock.ts';
+import { ensureDirectory } from '../../management/cluster/directory/cluster-files.ts';
+import { requireSameCluster } from '../../management/cluster/directory/companion-record.ts';
+import { findCluster, type Cluster } from '../../management/cluster/directory/find-cluster.ts';
+import { ArchiveKeeper, pause } from './archive-keeper.ts';
+import { TakeOver } from './take-over.ts';
 
 /** Runs until it is stopped, the backup is turned off, or the cluster is gone. */
 export async function serveDirectory(context: CompanionContext<SupervisedStart>): Promise<void> {

@@ -2,18 +2,18 @@
 
 import { once } from 'node:events';
 
-import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { machine } from '../../io/platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.js';
-import type { Trial } from '../../management/cluster/archiver/archiver-trial.js';
+import { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import type { SupervisedStart } from '../../management/cluster/archiver/archiver-supervisor.ts';
+import type { Trial } from '../../management/cluster/archiver/archiver-trial.ts';
 import {
   runCompanion,
   type CompanionContext,
-} from '../../management/cluster/companions/companion-main.js';
-import { findCluster } from '../../management/cluster/directory/find-cluster.js';
-import { checkBackup, tryBackup } from '../../tools/archive/index.js';
-import { serveDirectory } from './directory-archiver.js';
+} from '../../management/cluster/companions/companion-main.ts';
+import { findCluster } from '../../management/cluster/directory/find-cluster.ts';
+import { checkBackup, tryBackup } from '../../tools/archive/index.ts';
+import { serveDirectory } from './directory-archiver.ts';
 
 async function serveTrial(
   { directory, signal, onProgress, onReady }: CompanionContext,

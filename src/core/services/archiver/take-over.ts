@@ -5,15 +5,15 @@
  * its own. The working archiver therefore stops only after this one has written to the same archive (Y67).
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { LastReason } from '../../base/last-reason.js';
-import { readBackupConfig } from '../../io/config/backup-config.js';
-import { nowMs } from '../../io/platform/node/real-time.js';
-import type { Logger } from '../../io/platform/ports/index.js';
-import { stopCompanion } from '../../management/cluster/companions/companion-process.js';
-import { findArchiver, isPending } from '../../management/cluster/directory/archiver-record.js';
-import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
-import { tryBackup } from '../../tools/archive/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { LastReason } from '../../base/last-reason.ts';
+import { readBackupConfig } from '../../io/config/backup-config.ts';
+import { nowMs } from '../../io/platform/node/real-time.ts';
+import type { Logger } from '../../io/platform/ports/index.ts';
+import { stopCompanion } from '../../management/cluster/companions/companion-process.ts';
+import { findArchiver, isPending } from '../../management/cluster/directory/archiver-record.ts';
+import type { Cluster } from '../../management/cluster/directory/find-cluster.ts';
+import { tryBackup } from '../../tools/archive/index.ts';
 
 /** The command that starts an archiver needs this long at most to see how the start has ended. */
 const SETTLE_MS = 3_000;

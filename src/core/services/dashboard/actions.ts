@@ -9,9 +9,9 @@
 
 import * as z from 'zod/mini';
 
-import { isErrorId, OmnikvError } from '../../base/errors.js';
-import { commandLine } from '../../base/text.js';
-import type { ActionRecord } from './scene.js';
+import { isErrorId, OmnikvError } from '../../base/errors.ts';
+import { commandLine } from '../../base/text.ts';
+import type { ActionRecord } from './scene.ts';
 
 const FOR = '--for';
 const SHAPE = ['--delay', '--jitter', '--drop', '--duplicate', '--reorder', '--rate'];

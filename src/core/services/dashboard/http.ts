@@ -8,9 +8,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import type { Guard } from './guard.js';
-import type { ErrorResponse } from './scene.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { Guard } from './guard.ts';
+import type { ErrorResponse } from './scene.ts';
 
 export interface Answer {
   readonly type: string;

@@ -1,1 +1,1 @@
-export { Dashboard, type DashboardOptions } from './dashboard.js';
+export { Dashboard, type DashboardOptions } from './dashboard.ts';

@@ -6,10 +6,10 @@ import {
   type JobQueue,
   type JobStore,
   type KeyReader,
-} from '../../logic/job-queues/index.js';
-import { clusterKeys, type Exchange } from '../../tools/redis-transfer/index.js';
-import type { Element, MeasuredKey } from '../../tools/survey/index.js';
-import type { JobNote } from './key-listing.js';
+} from '../../logic/job-queues/index.ts';
+import { clusterKeys, type Exchange } from '../../tools/redis-transfer/index.ts';
+import type { Element, MeasuredKey } from '../../tools/survey/index.ts';
+import type { JobNote } from './key-listing.ts';
 
 const TIME_LABELS = { due: 'due', end: 'ended', expiry: 'expires' } as const;
 

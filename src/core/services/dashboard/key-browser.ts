@@ -8,11 +8,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { Client, ResponseTo, ScanItem, Value } from '../../runtime/client/index.js';
-import { bytesOfText, textOfBytes } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
-import { Glob } from '../../logic/redis-commands/model/glob.js';
-import { clusterExchange, RejectionError } from '../../tools/redis-transfer/index.js';
+import type { Client, ResponseTo, ScanItem, Value } from '../../runtime/client/index.ts';
+import { bytesOfText, textOfBytes } from '../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { Glob } from '../../logic/redis-commands/model/glob.ts';
+import { clusterExchange, RejectionError } from '../../tools/redis-transfer/index.ts';
 import type {
   KeyListing,
   KeyQuery,
@@ -20,8 +20,8 @@ import type {
   LockRow,
   RedisListing,
   ValuePreview,
-} from './key-listing.js';
-import { CostlyKeys, listRedisKeys } from './redis-keys.js';
+} from './key-listing.ts';
+import { CostlyKeys, listRedisKeys } from './redis-keys.ts';
 
 /** A page is shorter if its values are large, because a node ends a scan at about 1 MiB. */
 const KEYS_PER_PAGE = 50;

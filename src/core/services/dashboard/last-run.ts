@@ -10,16 +10,16 @@
 
 import * as z from 'zod/mini';
 
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/json.ts';
 import {
   ensureDirectory,
   readIfThere,
   writeFileAtomically,
-} from '../../management/cluster/directory/cluster-files.js';
-import { ownerOf, type ReachedCluster } from '../../management/cluster/index.js';
-import { machine } from '../../io/platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { otherOwnerOf } from '../../io/platform/node/ownership.js';
+} from '../../management/cluster/directory/cluster-files.ts';
+import { ownerOf, type ReachedCluster } from '../../management/cluster/index.ts';
+import { machine } from '../../io/platform/machine.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { otherOwnerOf } from '../../io/platform/node/ownership.ts';
 
 export interface LastRun {
   readonly port: number;

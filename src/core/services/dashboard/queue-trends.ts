@@ -1,10 +1,10 @@
 /** Repeats the search for queues while a page asks for them, and records how the first ones change. */
 
-import { ALL_DATABASES, type Exchange } from '../../tools/redis-transfer/index.js';
-import { backlogOf } from '../../logic/job-queues/index.js';
-import { QueueFinder, type Queue } from '../../tools/survey/index.js';
-import type { Point, QueueListing, QueueRow } from './key-listing.js';
-import { previewOf } from './redis-keys.js';
+import { ALL_DATABASES, type Exchange } from '../../tools/redis-transfer/index.ts';
+import { backlogOf } from '../../logic/job-queues/index.ts';
+import { QueueFinder, type Queue } from '../../tools/survey/index.ts';
+import type { Point, QueueListing, QueueRow } from './key-listing.ts';
+import { previewOf } from './redis-keys.ts';
 
 const SHOWN_QUEUES = 20;
 const SHOWN_PARTS = 12;

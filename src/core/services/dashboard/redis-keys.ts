@@ -4,8 +4,8 @@
  * the sizes of their collections.
  */
 
-import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
 import {
   bytesIn,
   DatabaseReader,
@@ -16,15 +16,15 @@ import {
   type Exchange,
   type KeyFacts,
   type KeyType,
-} from '../../tools/redis-transfer/index.js';
+} from '../../tools/redis-transfer/index.ts';
 import {
   measureKeys,
   readElements,
   readPage,
   type Element,
   type MeasuredKey,
-} from '../../tools/survey/index.js';
-import { jobNotesOf } from './job-notes.js';
+} from '../../tools/survey/index.ts';
+import { jobNotesOf } from './job-notes.ts';
 import type {
   KeyPage,
   KeyPageQuery,
@@ -33,7 +33,7 @@ import type {
   RedisPosition,
   RedisRow,
   ValuePreview,
-} from './key-listing.js';
+} from './key-listing.ts';
 
 const KEYS_PER_PAGE = 50;
 const PREVIEW_ELEMENTS = 3;

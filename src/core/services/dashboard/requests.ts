@@ -5,12 +5,12 @@
 
 import * as z from 'zod/mini';
 
-import { isObject } from '../../base/json.js';
-import { OmnikvError } from '../../base/errors.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import { MAX_KEY_BYTES } from '../../base/limits.js';
-import { utf8ByteLength } from '../../base/text.js';
-import type { KeyPageQuery, KeyQuery } from './key-listing.js';
+import { isObject } from '../../base/json.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import { MAX_KEY_BYTES } from '../../base/limits.ts';
+import { utf8ByteLength } from '../../base/text.ts';
+import type { KeyPageQuery, KeyQuery } from './key-listing.ts';
 
 // Each message completes the sentence "The field must be ...".
 const TEXT = z.string('a string');

@@ -8,10 +8,10 @@
 
 import { execa } from 'execa';
 
-import { reasonOf } from '../../base/errors.js';
-import { findProgram } from '../../io/platform/programs/own-programs.js';
-import { isRemote, type ClusterLocation } from '../../management/cluster/index.js';
-import type { CommandResult } from './actions.js';
+import { reasonOf } from '../../base/errors.ts';
+import { findProgram } from '../../io/platform/programs/own-programs.ts';
+import { isRemote, type ClusterLocation } from '../../management/cluster/index.ts';
+import type { CommandResult } from './actions.ts';
 
 /** Longer than the timeout of any command that a page may run. */
 const TIMEOUT_MS = 120_000;

@@ -5,9 +5,9 @@
  * `GET /api/test` has no type here: it returns a Vitest file that replays the actions.
  */
 
-import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
-import type { Finding } from '../../management/admin/findings/findings.js';
-import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
+import type { ClusterEvent } from '../../management/admin/events/cluster-events.ts';
+import type { Finding } from '../../management/admin/findings/findings.ts';
+import type { ClusterOverview } from '../../management/admin/status/cluster-overview.ts';
 
 /** The result of one poll of the cluster. `omnikv top` and the page are both drawn from scenes. */
 export interface Scene {

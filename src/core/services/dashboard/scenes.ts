@@ -6,28 +6,28 @@
  * `omnikv top` and the dashboard both draw scenes, so they cannot disagree.
  */
 
-import { renderAll, type Audience } from '../../base/advice/index.js';
-import { archiveErrors } from '../../management/admin/status/archive-health.js';
-import { backupNotes } from '../../management/admin/status/backup-overview.js';
+import { renderAll, type Audience } from '../../base/advice/index.ts';
+import { archiveErrors } from '../../management/admin/status/archive-health.ts';
+import { backupNotes } from '../../management/admin/status/backup-overview.ts';
 import {
   decidedPerSecond,
   eventsBetween,
   NO_HISTORY,
   historyAfter,
-} from '../../management/admin/events/cluster-events.js';
-import type { ClusterEvent } from '../../management/admin/events/cluster-events.js';
-import type { ClusterOverview } from '../../management/admin/status/cluster-overview.js';
-import { describeEvent } from '../../management/admin/events/describe-events.js';
-import type { Past } from '../../management/admin/events/past-events.js';
-import { diagnose } from '../../management/admin/diagnosis/diagnosis.js';
+} from '../../management/admin/events/cluster-events.ts';
+import type { ClusterEvent } from '../../management/admin/events/cluster-events.ts';
+import type { ClusterOverview } from '../../management/admin/status/cluster-overview.ts';
+import { describeEvent } from '../../management/admin/events/describe-events.ts';
+import type { Past } from '../../management/admin/events/past-events.ts';
+import { diagnose } from '../../management/admin/diagnosis/diagnosis.ts';
 import {
   findingsOf,
   summaryOf,
   withImpact,
   type Finding,
-} from '../../management/admin/findings/findings.js';
-import type { ClusterStatus } from '../../management/admin/status/cluster-status.js';
-import type { Scene, WriterStatus } from './scene.js';
+} from '../../management/admin/findings/findings.ts';
+import type { ClusterStatus } from '../../management/admin/status/cluster-status.ts';
+import type { Scene, WriterStatus } from './scene.ts';
 
 /** The page shows a note's advice on a line of its own. The time names its zone, because the browser may have another. */
 const NOTE_STYLE = {

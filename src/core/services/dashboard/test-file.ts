@@ -6,8 +6,8 @@
  * running are omitted.
  */
 
-import { parseU64 } from '../../runtime/client/index.js';
-import type { ActionRecord } from './scene.js';
+import { parseU64 } from '../../runtime/client/index.ts';
+import type { ActionRecord } from './scene.ts';
 
 export const TEST_FILE_NAME = 'omnikv.test.ts';
 

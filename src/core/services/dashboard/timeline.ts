@@ -6,7 +6,7 @@
  * with events. Above 16 MiB, the oldest scenes are dropped.
  */
 
-import type { Scene } from './scene.js';
+import type { Scene } from './scene.ts';
 
 const FULL_DETAIL_MS = 60_000;
 const KEPT_MS = 600_000;

@@ -9,9 +9,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { expectReply, type Client } from '../../runtime/client/index.js';
-import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
-import type { WriterOutcome, WriterStatus } from './scene.js';
+import { expectReply, type Client } from '../../runtime/client/index.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../base/errors.ts';
+import type { WriterOutcome, WriterStatus } from './scene.ts';
 
 const PERIOD_MS = 200;
 /** Also limits a writer to `DEADLINE_MS / PERIOD_MS` writes in flight. */

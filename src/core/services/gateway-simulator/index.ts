@@ -1,1 +1,1 @@
-export { simulateSeed } from './simulate-seed.js';
+export { simulateSeed } from './simulate-seed.ts';

@@ -6,36 +6,36 @@
  * phases follow without the gateways.
  */
 
-import { reasonOf } from '../../base/errors.js';
+import { reasonOf } from '../../base/errors.ts';
 import {
   InvariantViolation,
   violationIn,
-} from '../../tools/simulator/invariants/invariant-violation.js';
-import { healCluster, repairMachines } from '../../tools/simulator/liveness.js';
+} from '../../tools/simulator/invariants/invariant-violation.ts';
+import { healCluster, repairMachines } from '../../tools/simulator/liveness.ts';
 import {
   startRun,
   type SimulationOptions,
   type SimulationReport,
   type StartedRun,
-} from '../../tools/simulator/simulate.js';
-import { replayLog } from './checks/decided-log.js';
-import { checkEvictions } from './checks/evictions.js';
-import { JobCheck } from './checks/jobs.js';
-import { checkErrors, findUnanswered } from './checks/replies.js';
-import { SubscriptionCheck, VERSION_KEY } from './checks/subscriptions.js';
-import { ACCOUNTS, TransferCheck } from './checks/transfers.js';
-import { Application } from './clients/application.js';
-import { startBank } from './clients/bank.js';
-import { startCache } from './clients/cache.js';
-import { DistantHost } from './distant-host/distant-host.js';
-import { describeCall } from './process/connection.js';
-import { startPubSub } from './clients/pubsub.js';
-import { startQueues, startWaiterPairs } from './clients/queues.js';
-import { startStatefulFunctions } from './clients/stateful-functions.js';
-import { startWaiterGroups } from './clients/waiter-groups.js';
-import { isErrorReply } from './process/resp.js';
-import { EventLoop } from './process/event-loop.js';
-import { GatewayFleet } from './process/gateway-fleet.js';
+} from '../../tools/simulator/simulate.ts';
+import { replayLog } from './checks/decided-log.ts';
+import { checkEvictions } from './checks/evictions.ts';
+import { JobCheck } from './checks/jobs.ts';
+import { checkErrors, findUnanswered } from './checks/replies.ts';
+import { SubscriptionCheck, VERSION_KEY } from './checks/subscriptions.ts';
+import { ACCOUNTS, TransferCheck } from './checks/transfers.ts';
+import { Application } from './clients/application.ts';
+import { startBank } from './clients/bank.ts';
+import { startCache } from './clients/cache.ts';
+import { DistantHost } from './distant-host/distant-host.ts';
+import { describeCall } from './process/connection.ts';
+import { startPubSub } from './clients/pubsub.ts';
+import { startQueues, startWaiterPairs } from './clients/queues.ts';
+import { startStatefulFunctions } from './clients/stateful-functions.ts';
+import { startWaiterGroups } from './clients/waiter-groups.ts';
+import { isErrorReply } from './process/resp.ts';
+import { EventLoop } from './process/event-loop.ts';
+import { GatewayFleet } from './process/gateway-fleet.ts';
 
 /** The clients go on for this long after the repair, so that every seed has some healthy traffic. */
 const HEALTHY_MS = 500;

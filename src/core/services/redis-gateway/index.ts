@@ -1,1 +1,1 @@
-export { runGateway } from './process/run-gateway.js';
+export { runGateway } from './process/run-gateway.ts';

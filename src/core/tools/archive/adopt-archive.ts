@@ -2,13 +2,13 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { LastReason } from '../../base/last-reason.js';
-import { reasonWithRemedies } from '../../base/remedies.js';
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { continueArchive } from './continue-archive.js';
-import { hasArchive } from './successor-places.js';
-import { describeDivergence, type Divergence } from './write/divergence.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { LastReason } from '../../base/last-reason.ts';
+import { reasonWithRemedies } from '../../base/remedies.ts';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import { continueArchive } from './continue-archive.ts';
+import { hasArchive } from './successor-places.ts';
+import { describeDivergence, type Divergence } from './write/divergence.ts';
 
 type Options = Parameters<typeof continueArchive>[1];
 

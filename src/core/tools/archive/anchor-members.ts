@@ -6,11 +6,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf } from '../../base/errors.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import type { Client } from '../../runtime/client/index.js';
+import { errorIdOf } from '../../base/errors.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.ts';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import type { Client } from '../../runtime/client/index.ts';
 
 const CHECK_MS = 2_000;
 const EMPTY_WRITE = { kind: 'transaction', checks: [], statements: [], onError: 'abort' } as const;

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 
-import { isBucketUrl } from '../object-store/index.js';
+import { isBucketUrl } from '../object-store/index.ts';
 
 /** The same path on two hosts, or the same bucket at two providers, is not the same archive. */
 export function placeOf(location: string): string {

@@ -2,27 +2,27 @@
 
 import { readFile } from 'node:fs/promises';
 
-import { advice, launch, omnikv } from '../../base/advice/index.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { decodeLeniently } from '../../base/text/decode.js';
-import type { BackupConfig } from '../../io/config/backup-config.js';
+import { advice, launch, omnikv } from '../../base/advice/index.ts';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { decodeLeniently } from '../../base/text/decode.ts';
+import type { BackupConfig } from '../../io/config/backup-config.ts';
 import {
   bucketVariablesIn,
   ENDPOINT_VARIABLES,
   endpointIn,
   PLAIN_VARIABLES,
   type Variables,
-} from '../../io/config/bucket-variables.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
+} from '../../io/config/bucket-variables.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
 import {
   bucketEndpoint,
   isBucketUrl,
   readKeyFile,
   resolveLocation,
   type EncryptionKey,
-} from '../object-store/index.js';
-import { requireArchiveDirectory } from './directory-lock.js';
-import { unusable } from './write/archiver.js';
+} from '../object-store/index.ts';
+import { requireArchiveDirectory } from './directory-lock.ts';
+import { unusable } from './write/archiver.ts';
 
 /** Undefined removes a variable. */
 type VariableChanges = Readonly<Record<string, string | undefined>>;

@@ -2,20 +2,20 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf, reasonOf } from '../../base/errors.js';
-import { LastReason } from '../../base/last-reason.js';
-import { reasonWithRemedies } from '../../base/remedies.js';
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { failureOf } from '../object-store/store.js';
-import { followCluster } from './follow-cluster.js';
-import { idsOf, mayContinue, readLineage, requireOwnArchive } from './inherit-archive.js';
-import { keepOf } from './keep-record.js';
-import type { Pointer } from './model/names.js';
-import { mountGuardFor } from './mount-guard.js';
-import { OutdatedPlaces } from './outdated-places.js';
-import { hasArchive, placeBelow, storePointer } from './successor-places.js';
-import { ForeignArchiveError } from './write/archiver.js';
-import { PACE } from './write/context.js';
+import { errorIdOf, reasonOf } from '../../base/errors.ts';
+import { LastReason } from '../../base/last-reason.ts';
+import { reasonWithRemedies } from '../../base/remedies.ts';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import { failureOf } from '../object-store/store.ts';
+import { followCluster } from './follow-cluster.ts';
+import { idsOf, mayContinue, readLineage, requireOwnArchive } from './inherit-archive.ts';
+import { keepOf } from './keep-record.ts';
+import type { Pointer } from './model/names.ts';
+import { mountGuardFor } from './mount-guard.ts';
+import { OutdatedPlaces } from './outdated-places.ts';
+import { hasArchive, placeBelow, storePointer } from './successor-places.ts';
+import { ForeignArchiveError } from './write/archiver.ts';
+import { PACE } from './write/context.ts';
 
 type Options = Parameters<typeof followCluster>[1];
 

@@ -7,15 +7,15 @@ import { mkdirSync, opendirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { hasCode } from '../../base/errors.js';
-import { withIo } from '../../io/storage/format/storage-errors.js';
-import { storeError } from '../object-store/directory-store.js';
-import { isArchiveName } from './model/names.js';
-import type { Lease } from './model/ports.js';
-import type { MountGuard } from './mount-guard.js';
-import { awaited } from './real-store.js';
-import { rejectForeign, unusable } from './write/archiver.js';
-import { inUse } from './write/bucket-lease.js';
+import { hasCode } from '../../base/errors.ts';
+import { withIo } from '../../io/storage/format/storage-errors.ts';
+import { storeError } from '../object-store/directory-store.ts';
+import { isArchiveName } from './model/names.ts';
+import type { Lease } from './model/ports.ts';
+import type { MountGuard } from './mount-guard.ts';
+import { awaited } from './real-store.ts';
+import { rejectForeign, unusable } from './write/archiver.ts';
+import { inUse } from './write/bucket-lease.ts';
 
 const LOCK_STALE_MS = 3_000;
 const LOCK_UPDATE_MS = 1_000;

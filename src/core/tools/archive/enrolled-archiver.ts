@@ -5,10 +5,10 @@
  * credential away, because it has the same name, but it then finds the lease held and exits.
  */
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { archiverName } from '../../io/founding/index.js';
-import { isLockout } from '../../management/cluster/renewal/error-kinds.js';
-import { placeOf } from './archive-id.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { archiverName } from '../../io/founding/index.ts';
+import { isLockout } from '../../management/cluster/renewal/error-kinds.ts';
+import { placeOf } from './archive-id.ts';
 
 export function archiverNameOf(location: string): string {
   return archiverName(placeOf(location));

@@ -1,12 +1,12 @@
 /** Turns the first read that meets cold storage into an error that names every object to thaw. */
 
-import { reasonOf } from '../../base/errors.js';
-import { failureOf, StoreError } from '../object-store/store.js';
-import type { Moment } from './model/plan-restore.js';
-import { adviseThaw, namesNeededFor } from './model/plan-thaw.js';
-import type { ArchiveStore } from './model/ports.js';
-import type { Catalog } from './read/catalog.js';
-import { runTask } from './real-store.js';
+import { reasonOf } from '../../base/errors.ts';
+import { failureOf, StoreError } from '../object-store/store.ts';
+import type { Moment } from './model/plan-restore.ts';
+import { adviseThaw, namesNeededFor } from './model/plan-thaw.ts';
+import type { ArchiveStore } from './model/ports.ts';
+import type { Catalog } from './read/catalog.ts';
+import { runTask } from './real-store.ts';
 
 /** A day of an append-only archive has 17,280 objects, and each read is a round trip. */
 const PARALLEL_READS = 16;

@@ -1,11 +1,11 @@
 /** Makes the nodes forget archives that an admin has given up. */
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { printable } from '../../base/text.js';
-import type { NodeStatus, ReportedArchive } from '../../logic/wire/node-status.js';
-import type { Client } from '../../runtime/client/index.js';
-import { resolveLocation } from '../object-store/index.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { printable } from '../../base/text.ts';
+import type { NodeStatus, ReportedArchive } from '../../logic/wire/node-status.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import { resolveLocation } from '../object-store/index.ts';
 
 type Sender = Pick<Client, 'send'>;
 

@@ -1,15 +1,15 @@
 /** Archives: snapshots and the decided log after them, from which any moment can be restored. */
 
-export { adoptArchive, followArchive } from './adopt-archive.js';
-export { checkBackup, readBackupAccess, setVariables } from './backup-access.js';
-export { continueArchive } from './continue-archive.js';
-export { archiverNameOf, outageIfLockedOut } from './enrolled-archiver.js';
-export { forgetAllArchives, forgetArchive } from './forget-archive.js';
-export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.js';
-export { numberOf } from './model/names.js';
-export type { Moment } from './model/plan-restore.js';
-export { countParts } from './model/runs.js';
-export { findNewestSource, type SourceEnd } from './newest-source.js';
+export { adoptArchive, followArchive } from './adopt-archive.ts';
+export { checkBackup, readBackupAccess, setVariables } from './backup-access.ts';
+export { continueArchive } from './continue-archive.ts';
+export { archiverNameOf, outageIfLockedOut } from './enrolled-archiver.ts';
+export { forgetAllArchives, forgetArchive } from './forget-archive.ts';
+export { describeRange, formatTime, objectsOf, sizeOf } from './model/contents.ts';
+export { numberOf } from './model/names.ts';
+export type { Moment } from './model/plan-restore.ts';
+export { countParts } from './model/runs.ts';
+export { findNewestSource, type SourceEnd } from './newest-source.ts';
 export {
   archiveSource,
   backupOf,
@@ -19,9 +19,9 @@ export {
   openCatalog,
   searchArchive,
   type ArchiveSource,
-} from './open-archive.js';
-export type { Catalog } from './read/catalog.js';
-export type { Change, Search } from './read/search.js';
+} from './open-archive.ts';
+export type { Catalog } from './read/catalog.ts';
+export type { Change, Search } from './read/search.ts';
 export {
   awaitArchive,
   findChangesAfter,
@@ -36,8 +36,8 @@ export {
   type DatabaseChange,
   type Flush,
   type RecentFlushes,
-} from './recent-flushes.js';
-export { findContinuation } from './successor-places.js';
-export { tryBackup } from './try-backup.js';
-export type { ArchiveEvent, GapCause } from './write/context.js';
-export { describeDivergence } from './write/divergence.js';
+} from './recent-flushes.ts';
+export { findContinuation } from './successor-places.ts';
+export { tryBackup } from './try-backup.ts';
+export type { ArchiveEvent, GapCause } from './write/context.ts';
+export { describeDivergence } from './write/divergence.ts';

@@ -1,24 +1,24 @@
 /** Decides whether a copy or a restored cluster may write an archive that another cluster has begun (S17, Y37, Y69). */
 
-import { advice, launch, omnikv } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import type { Predecessor } from '../../logic/kv/predecessors.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
+import { advice, launch, omnikv } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import type { Predecessor } from '../../logic/kv/predecessors.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.ts';
 import {
   ADOPT,
   identifyCluster,
   isForeignArchive,
   storeIdentity,
-} from '../../management/cluster/directory/cluster-identity.js';
-import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { openStore } from '../object-store/index.js';
-import { requireNoWriter, type FollowOptions } from './follow-cluster.js';
-import { pointersIn } from './model/names.js';
-import { Catalog } from './read/catalog.js';
-import { archiveStoreOf, runTask } from './real-store.js';
-import { hasArchive, placeBelow } from './successor-places.js';
-import type { ForeignArchiveError } from './write/archiver.js';
+} from '../../management/cluster/directory/cluster-identity.ts';
+import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import { openStore } from '../object-store/index.ts';
+import { requireNoWriter, type FollowOptions } from './follow-cluster.ts';
+import { pointersIn } from './model/names.ts';
+import { Catalog } from './read/catalog.ts';
+import { archiveStoreOf, runTask } from './real-store.ts';
+import { hasArchive, placeBelow } from './successor-places.ts';
+import type { ForeignArchiveError } from './write/archiver.ts';
 
 /** The leader's clock dates an archive, and another host's may have dated the restore. */
 const CLOCK_TOLERANCE_MS = 2_000;

@@ -3,16 +3,16 @@
  * that the previous one has kept (Y68). The record's name has the time, and its content names the writer.
  */
 
-import { errorIdOf } from '../../base/errors.js';
-import { quantityOf, UNIT_MS } from '../../base/text/quantities.js';
-import { DEFAULT_KEEP } from '../../io/config/backup-config.js';
-import type { StoredObject } from '../object-store/store.js';
-import { lastTimeOf, objectsOf } from './model/contents.js';
-import { keepRecordName, keepRecordsIn } from './model/names.js';
-import type { Task } from './model/ports.js';
-import type { Catalog } from './read/catalog.js';
-import { keepRecordText, lastWriterOf } from './read/last-writer.js';
-import type { Context } from './write/context.js';
+import { errorIdOf } from '../../base/errors.ts';
+import { quantityOf, UNIT_MS } from '../../base/text/quantities.ts';
+import { DEFAULT_KEEP } from '../../io/config/backup-config.ts';
+import type { StoredObject } from '../object-store/store.ts';
+import { lastTimeOf, objectsOf } from './model/contents.ts';
+import { keepRecordName, keepRecordsIn } from './model/names.ts';
+import type { Task } from './model/ports.ts';
+import type { Catalog } from './read/catalog.ts';
+import { keepRecordText, lastWriterOf } from './read/last-writer.ts';
+import type { Context } from './write/context.ts';
 
 export const DEFAULT_KEEP_MS = quantityOf(DEFAULT_KEEP, UNIT_MS);
 

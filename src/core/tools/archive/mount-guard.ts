@@ -9,17 +9,17 @@
 import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-import { advice, omnikv, renderAdvice } from '../../base/advice/index.js';
-import { hasCode } from '../../base/errors.js';
+import { advice, omnikv, renderAdvice } from '../../base/advice/index.ts';
+import { hasCode } from '../../base/errors.ts';
 import {
   readMountPoints,
   storeMountPoint,
-} from '../../management/cluster/directory/backup-disks.js';
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { storeError } from '../object-store/directory-store.js';
-import { isBucketUrl } from '../object-store/index.js';
-import { StoreError, type ObjectStore } from '../object-store/store.js';
-import { isOnNodesDisk } from './shared-disk.js';
+} from '../../management/cluster/directory/backup-disks.ts';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import { storeError } from '../object-store/directory-store.ts';
+import { isBucketUrl } from '../object-store/index.ts';
+import { StoreError, type ObjectStore } from '../object-store/store.ts';
+import { isOnNodesDisk } from './shared-disk.ts';
 
 interface Disk {
   readonly device: number;

@@ -1,11 +1,11 @@
 /** Compares the data of surviving nodes with an archive, so that a restore takes the newest (Y17). */
 
-import { OmnikvError } from '../../base/errors.js';
-import { newestOf, readLogEnd, type StoppedNode } from '../backup/node-source.js';
-import { latestPlace } from './model/plan-restore.js';
-import type { Catalog } from './read/catalog.js';
-import { compareLog } from './read/compare-log.js';
-import { runTask } from './real-store.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { newestOf, readLogEnd, type StoppedNode } from '../backup/node-source.ts';
+import { latestPlace } from './model/plan-restore.ts';
+import type { Catalog } from './read/catalog.ts';
+import { compareLog } from './read/compare-log.ts';
+import { runTask } from './real-store.ts';
 
 /** Where the log of one source ends. */
 export interface SourceEnd {

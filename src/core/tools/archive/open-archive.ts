@@ -2,25 +2,25 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import type { AccessState, Grant, StoredUser } from '../../logic/kv/model/access.js';
-import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
-import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
-import { nextTurn } from '../backup/ended.js';
-import type { OpenBackup } from '../backup/open-backup.js';
-import { memorySource, type StateSource } from '../backup/state-source.js';
-import { adviceForDirectory, TemporaryFile } from '../files/index.js';
-import { openStore, withKey, type ReadingKey } from '../object-store/index.js';
-import { explainCold } from './explain-cold.js';
-import { formatTime, isAfter, lossesOf, type Contents } from './model/contents.js';
-import { isArchiveName, numberOf } from './model/names.js';
-import { damaged, inHistory, type Moment } from './model/plan-restore.js';
-import { Catalog } from './read/catalog.js';
-import { replayMoment } from './read/replay.js';
-import { findChanges, type Change, type Search } from './read/search.js';
-import { archiveStoreOf, runTask } from './real-store.js';
-import { choosePlace, findContinuation } from './successor-places.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import type { AccessState, Grant, StoredUser } from '../../logic/kv/model/access.ts';
+import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.ts';
+import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.ts';
+import { nextTurn } from '../backup/ended.ts';
+import type { OpenBackup } from '../backup/open-backup.ts';
+import { memorySource, type StateSource } from '../backup/state-source.ts';
+import { adviceForDirectory, TemporaryFile } from '../files/index.ts';
+import { openStore, withKey, type ReadingKey } from '../object-store/index.ts';
+import { explainCold } from './explain-cold.ts';
+import { formatTime, isAfter, lossesOf, type Contents } from './model/contents.ts';
+import { isArchiveName, numberOf } from './model/names.ts';
+import { damaged, inHistory, type Moment } from './model/plan-restore.ts';
+import { Catalog } from './read/catalog.ts';
+import { replayMoment } from './read/replay.ts';
+import { findChanges, type Change, type Search } from './read/search.ts';
+import { archiveStoreOf, runTask } from './real-store.ts';
+import { choosePlace, findContinuation } from './successor-places.ts';
 
 export interface ArchiveSource extends StateSource {
   /** The state itself, which must not change while `parts` is being read. */

@@ -1,11 +1,11 @@
 /** Finds the archives of earlier clusters that end before `--keep` begins. No archiver prunes those. */
 
-import { MAX_PREDECESSORS } from '../../base/limits.js';
-import { openStore } from '../object-store/index.js';
-import type { StoreCallOptions } from '../object-store/store.js';
-import { lastTimeOf } from './model/contents.js';
-import { parseObject, pointersIn } from './model/names.js';
-import { placeBelow } from './successor-places.js';
+import { MAX_PREDECESSORS } from '../../base/limits.ts';
+import { openStore } from '../object-store/index.ts';
+import type { StoreCallOptions } from '../object-store/store.ts';
+import { lastTimeOf } from './model/contents.ts';
+import { parseObject, pointersIn } from './model/names.ts';
+import { placeBelow } from './successor-places.ts';
 
 interface Place {
   readonly location: string;

@@ -1,27 +1,27 @@
 /** Presents a real cluster to the archiver, through an admin's clients. */
 
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { SNAPSHOT_PIECE_BYTES } from '../../base/limits.js';
-import { withIo } from '../../io/storage/format/storage-errors.js';
-import type { ArchiveName, ArchiveReport } from '../../logic/wire/client-messages.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { unpackEntries } from '../../logic/wire/packed-entries.js';
-import type { AnswerTo } from '../../logic/wire/requests.js';
-import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { SNAPSHOT_PIECE_BYTES } from '../../base/limits.ts';
+import { withIo } from '../../io/storage/format/storage-errors.ts';
+import type { ArchiveName, ArchiveReport } from '../../logic/wire/client-messages.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import { unpackEntries } from '../../logic/wire/packed-entries.ts';
+import type { AnswerTo } from '../../logic/wire/requests.ts';
+import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.ts';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.ts';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
 import {
   LOG_READ_OPTIONS,
   readLogPages,
   reportArchive,
-} from '../../runtime/client/archive-calls.js';
-import type { Client } from '../../runtime/client/index.js';
-import { nextTurn } from '../backup/ended.js';
-import { openNewSnapshot } from '../backup/new-snapshot.js';
-import { readOpenSnapshot } from '../backup/read-snapshot.js';
-import type { ArchivedCluster, LogPage, Task } from './model/ports.js';
-import { awaited } from './real-store.js';
-import { isOnNodesDisk } from './shared-disk.js';
+} from '../../runtime/client/archive-calls.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import { nextTurn } from '../backup/ended.ts';
+import { openNewSnapshot } from '../backup/new-snapshot.ts';
+import { readOpenSnapshot } from '../backup/read-snapshot.ts';
+import type { ArchivedCluster, LogPage, Task } from './model/ports.ts';
+import { awaited } from './real-store.ts';
+import { isOnNodesDisk } from './shared-disk.ts';
 
 /** The rest of the log up to the end that the leader has confirmed, with several pages in flight. */
 interface Backlog {

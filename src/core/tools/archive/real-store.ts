@@ -5,12 +5,12 @@ import { statfs } from 'node:fs/promises';
 import { PassThrough, pipeline, type Transform } from 'node:stream';
 import { createGunzip, createGzip } from 'node:zlib';
 
-import { codeOf, reasonOf } from '../../base/errors.js';
-import { readersOf, type EncryptionKey } from '../object-store/index.js';
-import type { Chunks, ObjectStore } from '../object-store/store.js';
-import { isFormat1 } from './model/names.js';
-import { damaged } from './model/plan-restore.js';
-import type { ArchiveKeys, ArchiveStore, Sink, Source, Task } from './model/ports.js';
+import { codeOf, reasonOf } from '../../base/errors.ts';
+import { readersOf, type EncryptionKey } from '../object-store/index.ts';
+import type { Chunks, ObjectStore } from '../object-store/store.ts';
+import { isFormat1 } from './model/names.ts';
+import { damaged } from './model/plan-restore.ts';
+import type { ArchiveKeys, ArchiveStore, Sink, Source, Task } from './model/ports.ts';
 
 /** Each chunk of output is a round trip to the thread pool. */
 const GZIP_OPTIONS = { chunkSize: 2 ** 16 };

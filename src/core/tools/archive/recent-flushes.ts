@@ -2,21 +2,21 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { advice, again, type Advice, type FlagChanges } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
-import { readEffects } from '../../logic/kv/redis/effect-codec.js';
-import { readLogPages } from '../../runtime/client/archive-calls.js';
-import type { Client } from '../../runtime/client/index.js';
-import type { Range } from './model/contents.js';
-import { numberOf } from './model/names.js';
-import { inHistory, placeOfIndex, rangeAt, type Place } from './model/plan-restore.js';
-import { searchArchive } from './open-archive.js';
-import type { Catalog } from './read/catalog.js';
-import { readEntries } from './read/read-entries.js';
-import type { BegunReplacement, Change } from './read/search.js';
-import { runTask } from './real-store.js';
+import { advice, again, type Advice, type FlagChanges } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.ts';
+import { readEffects } from '../../logic/kv/redis/effect-codec.ts';
+import { readLogPages } from '../../runtime/client/archive-calls.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import type { Range } from './model/contents.ts';
+import { numberOf } from './model/names.ts';
+import { inHistory, placeOfIndex, rangeAt, type Place } from './model/plan-restore.ts';
+import { searchArchive } from './open-archive.ts';
+import type { Catalog } from './read/catalog.ts';
+import { readEntries } from './read/read-entries.ts';
+import type { BegunReplacement, Change } from './read/search.ts';
+import { runTask } from './real-store.ts';
 
 export interface Flush extends Pick<
   Change,

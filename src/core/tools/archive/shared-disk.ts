@@ -2,8 +2,8 @@
 
 import { statSync } from 'node:fs';
 
-import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { isBucketUrl } from '../object-store/index.js';
+import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import { isBucketUrl } from '../object-store/index.ts';
 
 /** Compares file systems. Returns undefined for a bucket, or if this process sees no node's data. */
 export function isOnNodesDisk(cluster: ClusterLocation, location: string): boolean | undefined {

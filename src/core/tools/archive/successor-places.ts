@@ -10,14 +10,14 @@
  * later archive, and restore the state from before the previous disaster.
  */
 
-import { advice, again } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { openStore } from '../object-store/index.js';
-import { failureOf, type StoreCallOptions } from '../object-store/store.js';
-import { formatTime } from './model/contents.js';
-import { isArchiveName, pointerName, pointersIn, type Pointer } from './model/names.js';
-import { Catalog } from './read/catalog.js';
-import { archiveStoreOf, runTask } from './real-store.js';
+import { advice, again } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { openStore } from '../object-store/index.ts';
+import { failureOf, type StoreCallOptions } from '../object-store/store.ts';
+import { formatTime } from './model/contents.ts';
+import { isArchiveName, pointerName, pointersIn, type Pointer } from './model/names.ts';
+import { Catalog } from './read/catalog.ts';
+import { archiveStoreOf, runTask } from './real-store.ts';
 
 interface Place {
   readonly clusterId: string;

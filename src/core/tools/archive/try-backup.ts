@@ -2,19 +2,19 @@
 
 import { randomBytes } from 'node:crypto';
 
-import { readBackupConfig, type BackupConfig } from '../../io/config/backup-config.js';
-import type { Cluster } from '../../management/cluster/directory/find-cluster.js';
-import { openStore, withKey, type EncryptionKey } from '../object-store/index.js';
-import { failureOf, readAll, StoreError } from '../object-store/store.js';
-import { checkBackup, setVariables } from './backup-access.js';
-import { idsOf, isArchiveOf, readLineage } from './inherit-archive.js';
-import { pointersIn } from './model/names.js';
-import type { ArchiveStore } from './model/ports.js';
-import { mountGuardFor } from './mount-guard.js';
-import { Catalog } from './read/catalog.js';
-import { archiveStoreOf, runTask } from './real-store.js';
-import { hasArchive, placeBelow } from './successor-places.js';
-import { ForeignArchiveError, rejectForeign } from './write/archiver.js';
+import { readBackupConfig, type BackupConfig } from '../../io/config/backup-config.ts';
+import type { Cluster } from '../../management/cluster/directory/find-cluster.ts';
+import { openStore, withKey, type EncryptionKey } from '../object-store/index.ts';
+import { failureOf, readAll, StoreError } from '../object-store/store.ts';
+import { checkBackup, setVariables } from './backup-access.ts';
+import { idsOf, isArchiveOf, readLineage } from './inherit-archive.ts';
+import { pointersIn } from './model/names.ts';
+import type { ArchiveStore } from './model/ports.ts';
+import { mountGuardFor } from './mount-guard.ts';
+import { Catalog } from './read/catalog.ts';
+import { archiveStoreOf, runTask } from './real-store.ts';
+import { hasArchive, placeBelow } from './successor-places.ts';
+import { ForeignArchiveError, rejectForeign } from './write/archiver.ts';
 
 const RETRY_MS = 2_000;
 

@@ -6,10 +6,10 @@
  * starts, and becomes a deadline, at the first clock entry after its write.
  */
 
-import type { Coordination } from '../../logic/kv/frozen-state.js';
-import type { Lifetime } from '../../logic/kv/model/expiry.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import type { RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
+import type { Coordination } from '../../logic/kv/frozen-state.ts';
+import type { Lifetime } from '../../logic/kv/model/expiry.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import type { RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.ts';
 
 export interface Ageing {
   /** The wall time since the last clock entry, or 0 if the deadlines are kept. */

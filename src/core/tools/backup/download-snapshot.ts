@@ -1,12 +1,12 @@
 /** Copies a node's snapshot file over the client connection, with several pieces in flight. */
 
-import type { Client } from '../../runtime/client/index.js';
-import { TemporaryFile } from '../files/index.js';
+import type { Client } from '../../runtime/client/index.ts';
+import { TemporaryFile } from '../files/index.ts';
 import {
   MAX_SNAPSHOT_PIECES_IN_FLIGHT,
   SNAPSHOT_DOWNLOAD_IDLE_MS,
   SNAPSHOT_PIECE_BYTES,
-} from '../../base/limits.js';
+} from '../../base/limits.ts';
 
 /** Returns undefined if the node no longer has the snapshot. The caller must close the file. */
 export async function downloadSnapshot(

@@ -1,7 +1,7 @@
-import { CHUNK_HEADER_BYTES, readChunkHeader } from '../../logic/wire/snapshot-codec.js';
-import { kindOfInput } from '../files/index.js';
-import type { FindObjection } from '../object-store/index.js';
-import { readOpenSnapshot } from './read-snapshot.js';
+import { CHUNK_HEADER_BYTES, readChunkHeader } from '../../logic/wire/snapshot-codec.ts';
+import { kindOfInput } from '../files/index.ts';
+import type { FindObjection } from '../object-store/index.ts';
+import { readOpenSnapshot } from './read-snapshot.ts';
 
 /**
  * Accepts only a backup of this cluster. After a restore or a new `init`, the file of a nightly job may be

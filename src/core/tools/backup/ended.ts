@@ -4,8 +4,8 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { advice, again } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
+import { advice, again } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 export function ended(call: (done: (error: Error | undefined) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -1,16 +1,16 @@
 /** Backups, restores and the state behind an export. */
 
-export { readSavedAuthority } from '../../io/certificates/index.js';
-export { downloadSnapshot } from './download-snapshot.js';
-export { nextTurn } from './ended.js';
-export { openCurrentState, openNewSnapshot } from './new-snapshot.js';
-export { nodeSource, readNodes, sourceOfNode, type NodeSource } from './node-source.js';
-export { openBackup } from './open-backup.js';
-export { readOpenSnapshot, readSnapshot } from './read-snapshot.js';
-export { reportBackup } from './report-backup.js';
-export { restoreCluster, type RestoreReport } from './restore-cluster.js';
-export { saveBackup } from './save-backup.js';
-export { sortRecords } from './sort-records.js';
+export { readSavedAuthority } from '../../io/certificates/index.ts';
+export { downloadSnapshot } from './download-snapshot.ts';
+export { nextTurn } from './ended.ts';
+export { openCurrentState, openNewSnapshot } from './new-snapshot.ts';
+export { nodeSource, readNodes, sourceOfNode, type NodeSource } from './node-source.ts';
+export { openBackup } from './open-backup.ts';
+export { readOpenSnapshot, readSnapshot } from './read-snapshot.ts';
+export { reportBackup } from './report-backup.ts';
+export { restoreCluster, type RestoreReport } from './restore-cluster.ts';
+export { saveBackup } from './save-backup.ts';
+export { sortRecords } from './sort-records.ts';
 export {
   backupSource,
   grantsOf,
@@ -18,7 +18,7 @@ export {
   sourceOfBackup,
   usersOf,
   type StateSource,
-} from './state-source.js';
-export { unlessBackupOf } from './earlier-backup.js';
-export { takeBackup } from './take-backup.js';
-export { verifyFiles } from './verify-files.js';
+} from './state-source.ts';
+export { unlessBackupOf } from './earlier-backup.ts';
+export { takeBackup } from './take-backup.ts';
+export { verifyFiles } from './verify-files.ts';

@@ -3,18 +3,18 @@
  * otherwise give a retired key its power back, without a word (N45).
  */
 
-import type { Advice } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { describeAuthority, firstNameOf, type Authority } from '../../io/certificates/index.js';
-import type { Grant } from '../../logic/kv/model/access.js';
+import type { Advice } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { describeAuthority, firstNameOf, type Authority } from '../../io/certificates/index.ts';
+import type { Grant } from '../../logic/kv/model/access.ts';
 import {
   NEVER_ROTATED,
   trustedIn,
   type AuthorityState,
   type PublicAuthority,
-} from '../../logic/kv/model/authority.js';
-import { MAX_RETIRED_AUTHORITIES } from '../../logic/kv/model/format-constants.js';
-import type { StateSource } from './state-source.js';
+} from '../../logic/kv/model/authority.ts';
+import { MAX_RETIRED_AUTHORITIES } from '../../logic/kv/model/format-constants.ts';
+import type { StateSource } from './state-source.ts';
 
 export interface KeptAuthorityOptions {
   readonly source: Pick<StateSource, 'parts'>;

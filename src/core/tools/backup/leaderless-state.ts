@@ -8,12 +8,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf } from '../../base/errors.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
-import type { Client } from '../../runtime/client/index.js';
-import { downloadSnapshot } from './download-snapshot.js';
-import type { OpenBackup } from './open-backup.js';
+import { errorIdOf } from '../../base/errors.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import { downloadSnapshot } from './download-snapshot.ts';
+import type { OpenBackup } from './open-backup.ts';
 
 const MAX_STATUS_MS = 5_000;
 /** How long a request waits before the nodes are examined, and how long a leader then has to answer a read. */

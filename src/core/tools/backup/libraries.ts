@@ -1,9 +1,9 @@
 /** Finds the function libraries in a snapshot. */
 
-import { SAVED_NOTES_DATABASE, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
-import { CODE_PREFIX, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
-import { contentOf } from '../redis-transfer/piece-edits.js';
+import { SAVED_NOTES_DATABASE, SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.ts';
+import { CODE_PREFIX, type OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.ts';
+import { contentOf } from '../redis-transfer/piece-edits.ts';
 
 /** A file of replaced keys has its libraries among its notes. */
 export function* librariesIn(part: RedisKeysPart): Generator<OwnedLibrary, void> {

@@ -6,20 +6,20 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { machine as host } from '../../io/platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { IDENTITY_FILE, readIdentity } from '../../io/storage/directory/data-directory.js';
-import { withIo } from '../../io/storage/format/storage-errors.js';
-import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import { MachineApplication } from '../../logic/machine/application/machine-application.js';
-import type { AnyMachine } from '../../logic/machine/machine.js';
-import type { RestoreSource } from '../../runtime/embedded/restore.js';
-import { readSnapshot } from './read-snapshot.js';
-import { finalStateOf, replayLog } from './replay-log.js';
-import { startOfLog, writeFirstSnapshot } from './restored-log.js';
-import { RestoredState } from './restored-state.js';
-import type { StatePart } from './state-source.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { machine as host } from '../../io/platform/machine.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { IDENTITY_FILE, readIdentity } from '../../io/storage/directory/data-directory.ts';
+import { withIo } from '../../io/storage/format/storage-errors.ts';
+import { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import { MachineApplication } from '../../logic/machine/application/machine-application.ts';
+import type { AnyMachine } from '../../logic/machine/machine.ts';
+import type { RestoreSource } from '../../runtime/embedded/restore.ts';
+import { readSnapshot } from './read-snapshot.ts';
+import { finalStateOf, replayLog } from './replay-log.ts';
+import { startOfLog, writeFirstSnapshot } from './restored-log.ts';
+import { RestoredState } from './restored-state.ts';
+import type { StatePart } from './state-source.ts';
 
 /** Loads the whole state, so that a source which this code cannot use is rejected at once. */
 export async function openMachineSource(machine: AnyMachine, path: string): Promise<RestoreSource> {

@@ -6,24 +6,24 @@
  * deletes or replaces it. The caller verifies the content.
  */
 
-import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.js';
-import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.js';
-import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import type { CallOptions, Client } from '../../runtime/client/index.js';
-import { errorIdOf, hasCode, OmnikvError } from '../../base/errors.js';
-import { snapshotFile } from '../../io/storage/index.js';
-import { ioError } from '../../io/storage/format/storage-errors.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.js';
-import { downloadSnapshot } from './download-snapshot.js';
+import { addressBookOf } from '../../management/cluster/directory/cluster-addresses.ts';
+import { connectToCluster } from '../../management/cluster/directory/connect-to-cluster.ts';
+import { isRemote, type ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import type { CallOptions, Client } from '../../runtime/client/index.ts';
+import { errorIdOf, hasCode, OmnikvError } from '../../base/errors.ts';
+import { snapshotFile } from '../../io/storage/index.ts';
+import { ioError } from '../../io/storage/format/storage-errors.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import { MEMORY_SNAPSHOT_IDX } from '../../logic/wire/snapshot-codec.ts';
+import { downloadSnapshot } from './download-snapshot.ts';
 import {
   awaitBlockedElection,
   downloadWithoutLeader,
   lacksLeader,
   type StateOptions,
-} from './leaderless-state.js';
-import type { OpenBackup } from './open-backup.js';
-import { readOpenSnapshot } from './read-snapshot.js';
+} from './leaderless-state.ts';
+import type { OpenBackup } from './open-backup.ts';
+import { readOpenSnapshot } from './read-snapshot.ts';
 
 /** A busy node may replace a snapshot before it is opened, and a host may fail during a download. */
 const MAX_ATTEMPTS = 5;

@@ -3,11 +3,11 @@
  * because a backup is verified completely before it is used, and then read once for each node.
  */
 
-import { kindOfInput, rejectOtherKind, TemporaryFile, type Input } from '../files/index.js';
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import type { FileHandle } from '../../io/platform/ports/index.js';
-import { withIo } from '../../io/storage/format/storage-errors.js';
-import { openInput, resolveLocation, type ReadingKey } from '../object-store/index.js';
+import { kindOfInput, rejectOtherKind, TemporaryFile, type Input } from '../files/index.ts';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import type { FileHandle } from '../../io/platform/ports/index.ts';
+import { withIo } from '../../io/storage/format/storage-errors.ts';
+import { openInput, resolveLocation, type ReadingKey } from '../object-store/index.ts';
 
 export interface OpenBackup {
   /** The name of the file in messages. */

@@ -6,10 +6,10 @@
  * continues may be packed. The keys keep their order, and so does their expiry.
  */
 
-import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.js';
-import { FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../../logic/kv/model/record.js';
-import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
-import type { StatePart, StateSource } from './state-source.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../base/limits.ts';
+import { FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../../logic/kv/model/record.ts';
+import type { RowsPart } from '../../logic/kv/table/frozen-rows.ts';
+import type { StatePart, StateSource } from './state-source.ts';
 
 const NO_FREE_ROW = -1;
 /** As in a node's own snapshots, no part crosses a multiple of this, so each fits one page of rows. */

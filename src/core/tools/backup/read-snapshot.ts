@@ -3,17 +3,17 @@
  * one chunk of the file, such as the head or a batch of keys.
  */
 
-import { advice, omnikv } from '../../base/advice/index.js';
-import type { ProtocolError } from '../../base/codec/decoded.js';
-import { OmnikvError } from '../../base/errors.js';
-import type { FileHandle, FileSystem } from '../../io/platform/ports/index.js';
-import { DamageError, unsupportedFormat, withIo } from '../../io/storage/format/storage-errors.js';
+import { advice, omnikv } from '../../base/advice/index.ts';
+import type { ProtocolError } from '../../base/codec/decoded.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import type { FileHandle, FileSystem } from '../../io/platform/ports/index.ts';
+import { DamageError, unsupportedFormat, withIo } from '../../io/storage/format/storage-errors.ts';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,
   SnapshotDecoder,
   type SnapshotPart,
-} from '../../logic/wire/snapshot-codec.js';
+} from '../../logic/wire/snapshot-codec.ts';
 
 /** A decoded part, its encoded bytes, and the index of the snapshot that it belongs to. */
 export interface ReadPart {

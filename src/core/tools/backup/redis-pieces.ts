@@ -1,11 +1,11 @@
 /** Turns the Redis keys of a snapshot into the pieces that an export holds. */
 
-import { ENDLESS, type Lifetime } from '../../logic/kv/model/expiry.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import type { Edit } from '../../logic/kv/redis/model/effect.js';
-import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
-import type { KeyPiece } from '../redis-transfer/key-piece.js';
-import { contentOf, type TimesOf } from '../redis-transfer/piece-edits.js';
+import { ENDLESS, type Lifetime } from '../../logic/kv/model/expiry.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import type { Edit } from '../../logic/kv/redis/model/effect.ts';
+import { piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.ts';
+import type { KeyPiece } from '../redis-transfer/key-piece.ts';
+import { contentOf, type TimesOf } from '../redis-transfer/piece-edits.ts';
 
 /** The lifetime is that of the whole key. */
 export type SnapshotPiece = Omit<KeyPiece, 'ttlMs'> & Lifetime;

@@ -8,16 +8,16 @@
  * data of an archived cluster takes over only that archive (Y69).
  */
 
-import { advice, again } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { MAX_PREDECESSORS } from '../../base/limits.js';
-import { keyIdOf, readAuthority, type Authority } from '../../io/certificates/index.js';
-import { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { listDataDirectory, readIdentity } from '../../io/storage/index.js';
-import type { AccessState } from '../../logic/kv/model/access.js';
-import { trustedIn, type AuthorityState } from '../../logic/kv/model/authority.js';
-import { SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.js';
+import { advice, again } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { MAX_PREDECESSORS } from '../../base/limits.ts';
+import { keyIdOf, readAuthority, type Authority } from '../../io/certificates/index.ts';
+import { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { listDataDirectory, readIdentity } from '../../io/storage/index.ts';
+import type { AccessState } from '../../logic/kv/model/access.ts';
+import { trustedIn, type AuthorityState } from '../../logic/kv/model/authority.ts';
+import { SETTINGS_DATABASE } from '../../logic/kv/model/format-constants.ts';
 import {
   CONTACTS_SETTING,
   leavesOnlyArchive,
@@ -25,13 +25,13 @@ import {
   PREDECESSORS_SETTING,
   type Contact,
   type Predecessor,
-} from '../../logic/kv/predecessors.js';
-import { piecesOf } from '../../logic/kv/redis/snapshot-parts.js';
-import type { SnapshotPart } from '../../logic/wire/snapshot-codec.js';
-import type { ArchiveRole } from '../../management/cluster/archiver/archive-writer.js';
-import { readNodes } from './node-source.js';
-import { readSnapshot } from './read-snapshot.js';
-import type { StateSource } from './state-source.js';
+} from '../../logic/kv/predecessors.ts';
+import { piecesOf } from '../../logic/kv/redis/snapshot-parts.ts';
+import type { SnapshotPart } from '../../logic/wire/snapshot-codec.ts';
+import type { ArchiveRole } from '../../management/cluster/archiver/archive-writer.ts';
+import { readNodes } from './node-source.ts';
+import { readSnapshot } from './read-snapshot.ts';
+import type { StateSource } from './state-source.ts';
 
 export interface ReplacementOptions {
   readonly source: Pick<StateSource, 'parts' | 'snapshotIdx'>;

@@ -1,17 +1,17 @@
 /** Replays the log of a stopped node, of the store or of a user's machine, without changing a file. */
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
-import { OmnikvError } from '../../base/errors.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { snapshotFile } from '../../io/storage/directory/data-directory.js';
-import { EMPTY_STATE } from '../../io/storage/format/stored-state.js';
-import { inspectLog, type InspectedItem } from '../../io/storage/inspection.js';
-import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
-import type { StoredState } from '../../logic/omnipaxos/model/storage-port.js';
-import { RecordedOutcomes } from '../../runtime/replica/outcomes/recorded-outcomes.js';
-import { nextTurn } from './ended.js';
-import { readSnapshot } from './read-snapshot.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { snapshotFile } from '../../io/storage/directory/data-directory.ts';
+import { EMPTY_STATE } from '../../io/storage/format/stored-state.ts';
+import { inspectLog, type InspectedItem } from '../../io/storage/inspection.ts';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.ts';
+import type { StoredState } from '../../logic/omnipaxos/model/storage-port.ts';
+import { RecordedOutcomes } from '../../runtime/replica/outcomes/recorded-outcomes.ts';
+import { nextTurn } from './ended.ts';
+import { readSnapshot } from './read-snapshot.ts';
 
 type LogRecord = Extract<InspectedItem, { kind: 'record' }>;
 

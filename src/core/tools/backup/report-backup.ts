@@ -1,7 +1,7 @@
 /** Tells the nodes that a backup exists, so that their metrics show its age. */
 
-import type { Client } from '../../runtime/client/index.js';
-import type { BackupKind } from '../../logic/wire/client-messages.js';
+import type { Client } from '../../runtime/client/index.ts';
+import type { BackupKind } from '../../logic/wire/client-messages.ts';
 
 const REPORT_TIMEOUT_MS = 1_000;
 

@@ -1,11 +1,11 @@
 /** Begins the log of a restored node, of the store or of a user's machine, with a snapshot. */
 
-import type { PersistentStorage } from '../../io/storage/index.js';
-import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.js';
-import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
-import { ended, stopIfAborted } from './ended.js';
-import type { RestoredState } from './restored-state.js';
-import type { StatePart } from './state-source.js';
+import type { PersistentStorage } from '../../io/storage/index.ts';
+import { fragmentsOf } from '../../logic/kv/redis/snapshot-fragments.ts';
+import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.ts';
+import { ended, stopIfAborted } from './ended.ts';
+import type { RestoredState } from './restored-state.ts';
+import type { StatePart } from './state-source.ts';
 
 /**
  * The first index is the wall clock times this factor, which stays ahead of any log that grows by

@@ -9,34 +9,34 @@
  * cluster.
  */
 
-import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.js';
-import type { Coordination } from '../../logic/kv/frozen-state.js';
+import { INHERITED_STAMP_MS } from '../../logic/kv/archive-state.ts';
+import type { Coordination } from '../../logic/kv/frozen-state.ts';
 import {
   levelOfUsers,
   NO_ACCESS,
   type Grant,
   type StoredUser,
-} from '../../logic/kv/model/access.js';
-import type { AuthorityState } from '../../logic/kv/model/authority.js';
-import { ENDLESS, isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.js';
+} from '../../logic/kv/model/access.ts';
+import type { AuthorityState } from '../../logic/kv/model/authority.ts';
+import { ENDLESS, isDue, NO_EXPIRY, type Expiry } from '../../logic/kv/model/expiry.ts';
 import {
   OPERATOR_LEVEL,
   REDIS_DATABASES,
   SETTINGS_DATABASE,
-} from '../../logic/kv/model/format-constants.js';
-import type { CommandReply } from '../../logic/kv/operations/replies.js';
+} from '../../logic/kv/model/format-constants.ts';
+import type { CommandReply } from '../../logic/kv/operations/replies.ts';
 import {
   CONTACTS_SETTING,
   formatContacts,
   formatPredecessors,
   PREDECESSORS_SETTING,
   type Predecessor,
-} from '../../logic/kv/predecessors.js';
-import { belongsToReplacement } from '../../logic/kv/redis/replacement.js';
-import { expiriesOf, piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
-import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
-import type { StatePart } from './state-source.js';
-import { isExpectationKey } from '../../logic/kv/expectations.js';
+} from '../../logic/kv/predecessors.ts';
+import { belongsToReplacement } from '../../logic/kv/redis/replacement.ts';
+import { expiriesOf, piecesOf, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.ts';
+import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.ts';
+import type { StatePart } from './state-source.ts';
+import { isExpectationKey } from '../../logic/kv/expectations.ts';
 
 export interface RestoredStateOptions {
   readonly clusterId: string;

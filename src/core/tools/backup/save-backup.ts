@@ -2,11 +2,11 @@
 
 import { createHash } from 'node:crypto';
 
-import { OmnikvError } from '../../base/errors.js';
-import { writeFileAt, type EncryptionKey } from '../object-store/index.js';
-import { nextTurn } from './ended.js';
-import { openBackup } from './open-backup.js';
-import { readOpenSnapshot } from './read-snapshot.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { writeFileAt, type EncryptionKey } from '../object-store/index.ts';
+import { nextTurn } from './ended.ts';
+import { openBackup } from './open-backup.ts';
+import { readOpenSnapshot } from './read-snapshot.ts';
 
 interface SaveOptions {
   readonly key?: EncryptionKey | undefined;

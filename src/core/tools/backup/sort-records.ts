@@ -1,7 +1,7 @@
 /** Sorts the keys and values of a snapshot by key, without holding the whole state in memory. */
 
-import { PieceSorter, RecordSorter, type KeyRecord } from '../formats/index.js';
-import type { Coordination } from '../../logic/kv/frozen-state.js';
+import { PieceSorter, RecordSorter, type KeyRecord } from '../formats/index.ts';
+import type { Coordination } from '../../logic/kv/frozen-state.ts';
 import {
   ENDLESS,
   isDue,
@@ -9,17 +9,17 @@ import {
   timeLeftMs,
   unixDeadlineOf,
   type Lifetime,
-} from '../../logic/kv/model/expiry.js';
-import type { RowsPart } from '../../logic/kv/table/frozen-rows.js';
-import { Rows } from '../../logic/kv/table/rows.js';
-import type { FileHandle } from '../../io/platform/ports/index.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import type { Times } from '../redis-transfer/key-piece.js';
-import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.js';
-import { nextTurn } from './ended.js';
-import { librariesIn } from './libraries.js';
-import { readOpenSnapshot } from './read-snapshot.js';
-import { SnapshotPieces } from './redis-pieces.js';
+} from '../../logic/kv/model/expiry.ts';
+import type { RowsPart } from '../../logic/kv/table/frozen-rows.ts';
+import { Rows } from '../../logic/kv/table/rows.ts';
+import type { FileHandle } from '../../io/platform/ports/index.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import type { Times } from '../redis-transfer/key-piece.ts';
+import { ageingOf, FieldCounts, NO_AGEING, type Ageing } from './ageing.ts';
+import { nextTurn } from './ended.ts';
+import { librariesIn } from './libraries.ts';
+import { readOpenSnapshot } from './read-snapshot.ts';
+import { SnapshotPieces } from './redis-pieces.ts';
 
 export interface SortOptions {
   readonly signal?: AbortSignal | undefined;

@@ -1,14 +1,14 @@
 /** A source of the complete state from which a cluster is restored. */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import type { Grant, StoredUser } from '../../logic/kv/model/access.js';
-import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.js';
-import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.js';
-import type { ReadingKey } from '../object-store/index.js';
-import { nextTurn } from './ended.js';
-import { openBackup, type OpenBackup } from './open-backup.js';
-import { readOpenSnapshot } from './read-snapshot.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import type { Grant, StoredUser } from '../../logic/kv/model/access.ts';
+import { FragmentJoiner } from '../../logic/kv/redis/snapshot-fragments.ts';
+import type { SnapshotEnd, SnapshotPart } from '../../logic/wire/snapshot-codec.ts';
+import type { ReadingKey } from '../object-store/index.ts';
+import { nextTurn } from './ended.ts';
+import { openBackup, type OpenBackup } from './open-backup.ts';
+import { readOpenSnapshot } from './read-snapshot.ts';
 
 export type StatePart = Exclude<SnapshotPart, SnapshotEnd>;
 

@@ -7,17 +7,17 @@
  * backup.
  */
 
-import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.js';
-import { errorIdOf } from '../../base/errors.js';
-import { checkOverwrite, writeFileAt, type EncryptionKey } from '../object-store/index.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import { countKeys } from '../../logic/kv/model/record.js';
-import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.js';
-import type { SnapshotPart } from '../../logic/wire/snapshot-codec.js';
-import { unlessBackupOf } from './earlier-backup.js';
-import { stopIfAborted } from './ended.js';
-import { openCurrentState } from './new-snapshot.js';
-import { readOpenSnapshot } from './read-snapshot.js';
+import type { ClusterLocation } from '../../management/cluster/directory/find-cluster.ts';
+import { errorIdOf } from '../../base/errors.ts';
+import { checkOverwrite, writeFileAt, type EncryptionKey } from '../object-store/index.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import { countKeys } from '../../logic/kv/model/record.ts';
+import { expiriesOf } from '../../logic/kv/redis/snapshot-parts.ts';
+import type { SnapshotPart } from '../../logic/wire/snapshot-codec.ts';
+import { unlessBackupOf } from './earlier-backup.ts';
+import { stopIfAborted } from './ended.ts';
+import { openCurrentState } from './new-snapshot.ts';
+import { readOpenSnapshot } from './read-snapshot.ts';
 
 export interface TakeBackupOptions {
   /** A new file or s3:// object, a pipe, or `-`. A name that ends in .gz is compressed. */

@@ -3,16 +3,16 @@
  * snapshot that the log refers to. Nothing is modified (D31).
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { readIdentity, snapshotFile } from '../../io/storage/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { readIdentity, snapshotFile } from '../../io/storage/index.ts';
 import {
   problemOf,
   verifyLog,
   type InspectionOptions,
   type LogVerification,
-} from '../../io/storage/inspection.js';
-import { corruptData, missingSnapshot } from '../../io/storage/format/storage-errors.js';
-import { readSnapshot } from './read-snapshot.js';
+} from '../../io/storage/inspection.ts';
+import { corruptData, missingSnapshot } from '../../io/storage/format/storage-errors.ts';
+import { readSnapshot } from './read-snapshot.ts';
 
 /**
  * Damage is reported in the result. Throws OMNIKV_DATA_MISSING, OMNIKV_UNSUPPORTED_FORMAT or

@@ -7,17 +7,17 @@
  * `invalid` is always proven, and is reported even if another key was not decided.
  */
 
-import { assert } from '../../base/assert.js';
-import type { BasicEntry, CheckLimits, HistoryEntry, Verdict } from './data/history.js';
-import { addTo, statementsOf } from './data/statements.js';
-import { isBasicOperation } from './models/index.js';
-import { replayHistory } from './replay/replay-history.js';
-import { keyHistoryOf } from './key-history.js';
-import { searchOrder } from './order-search.js';
-import { smallestWindow } from './smallest-window.js';
-import { StepBudget } from './data/step-budget.js';
-import { usefulOperations } from './useful-operations.js';
-import { ValueTable } from './data/value-table.js';
+import { assert } from '../../base/assert.ts';
+import type { BasicEntry, CheckLimits, HistoryEntry, Verdict } from './data/history.ts';
+import { addTo, statementsOf } from './data/statements.ts';
+import { isBasicOperation } from './models/index.ts';
+import { replayHistory } from './replay/replay-history.ts';
+import { keyHistoryOf } from './key-history.ts';
+import { searchOrder } from './order-search.ts';
+import { smallestWindow } from './smallest-window.ts';
+import { StepBudget } from './data/step-budget.ts';
+import { usefulOperations } from './useful-operations.ts';
+import { ValueTable } from './data/value-table.ts';
 
 const DEFAULT_MAX_CHECK_STEPS = 20_000_000;
 /** The step budget for minimising a counterexample, once a violation has been found. */

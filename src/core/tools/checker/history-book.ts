@@ -6,8 +6,8 @@
  * outcome. A recorder that crashes therefore leaves a history that can be checked.
  */
 
-import { assert } from '../../base/assert.js';
-import type { HistoryEntry, HistoryEvent } from './data/history.js';
+import { assert } from '../../base/assert.ts';
+import type { HistoryEntry, HistoryEvent } from './data/history.ts';
 
 export class HistoryBook {
   readonly #entries = new Map<number, HistoryEntry>();

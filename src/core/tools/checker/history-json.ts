@@ -5,8 +5,8 @@
  * 64-bit integers are decimal strings, and bytes are hex. All input is validated.
  */
 
-import { hexOf } from '../../base/bytes.js';
-import type { Value } from '../../logic/kv/model/value.js';
+import { hexOf } from '../../base/bytes.ts';
+import type { Value } from '../../logic/kv/model/value.ts';
 import type {
   BasicOperation,
   HeldValue,
@@ -14,7 +14,7 @@ import type {
   HistoryResult,
   HistoryStatement,
   StatementResult,
-} from './data/history.js';
+} from './data/history.ts';
 import {
   bigintOf,
   booleanOf,
@@ -23,9 +23,9 @@ import {
   textOf,
   valueOf,
   wholeNumberOf,
-} from './data/json-fields.js';
-import { statementsOf } from './data/statements.js';
-import { MODELS, modelOf } from './models/index.js';
+} from './data/json-fields.ts';
+import { statementsOf } from './data/statements.ts';
+import { MODELS, modelOf } from './models/index.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 type Reader = (json: unknown, what: string) => unknown;

@@ -7,15 +7,15 @@
  * write by hand. `test/fixtures/history-1.ndjson` has the first version.
  */
 
-import { parseJson } from '../../base/json.js';
-import type { HistoryEntry, HistoryEvent } from './data/history.js';
-import { HistoryBook } from './history-book.js';
+import { parseJson } from '../../base/json.ts';
+import type { HistoryEntry, HistoryEvent } from './data/history.ts';
+import { HistoryBook } from './history-book.ts';
 import {
   operationFromJson,
   operationToJson,
   resultFromJson,
   resultToJson,
-} from './history-json.js';
+} from './history-json.ts';
 import {
   fieldsOf,
   MalformedHistoryError,
@@ -23,7 +23,7 @@ import {
   timeOf,
   wholeNumberOf,
   type JsonFields,
-} from './data/json-fields.js';
+} from './data/json-fields.ts';
 
 const FORMAT = 'omnikv-history';
 const VERSION = 2;

@@ -5,7 +5,7 @@
  * times, in their real order, so a response that preceded a call never looks concurrent with it.
  */
 
-import type { HistoryEvent, HistoryOperation, HistoryResult } from './data/history.js';
+import type { HistoryEvent, HistoryOperation, HistoryResult } from './data/history.ts';
 
 export interface HistoryRecorderOptions {
   readonly nowUs: () => number;

@@ -15,12 +15,12 @@ export type {
   HistoryResult,
   HistoryStatement,
   Verdict,
-} from './data/history.js';
-export { checkHistory } from './check-history.js';
-export { HistoryBook } from './history-book.js';
-export { statementsOf } from './data/statements.js';
-export { recordCall, type RecordedCall } from './store-history.js';
-export { HistoryRecorder, type HistoryRecorderOptions } from './history-recorder.js';
+} from './data/history.ts';
+export { checkHistory } from './check-history.ts';
+export { HistoryBook } from './history-book.ts';
+export { statementsOf } from './data/statements.ts';
+export { recordCall, type RecordedCall } from './store-history.ts';
+export { HistoryRecorder, type HistoryRecorderOptions } from './history-recorder.ts';
 export {
   formatHistoryEntry,
   formatHistoryEvent,
@@ -29,4 +29,4 @@ export {
   parseHistory,
   type HistoryLineError,
   type ParsedHistory,
-} from './history-lines.js';
+} from './history-lines.ts';

@@ -6,9 +6,9 @@
  * order. Reads without a result are dropped, because they neither reveal nor change anything.
  */
 
-import type { BasicEntry, BasicOperation } from './data/history.js';
-import { hasEffect, modelOf, type Step } from './models/index.js';
-import type { State, ValueTable } from './data/value-table.js';
+import type { BasicEntry, BasicOperation } from './data/history.ts';
+import { hasEffect, modelOf, type Step } from './models/index.ts';
+import type { State, ValueTable } from './data/value-table.ts';
 
 /** An operation that executed between its call and its return. */
 export interface CertainOperation extends Step {

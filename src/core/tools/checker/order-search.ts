@@ -9,12 +9,12 @@
  * before a blind (unconditional) write, which would hide its effect.
  */
 
-import type { CertainOperation, KeyHistory, PossibleOperation } from './key-history.js';
-import { ILLEGAL } from './models/index.js';
-import type { StepBudget } from './data/step-budget.js';
-import { StateDemand, type StateKind } from './state-demand.js';
-import { ABSENT, type State, type ValueTable } from './data/value-table.js';
-import { PlacedSet, Visited } from './visited.js';
+import type { CertainOperation, KeyHistory, PossibleOperation } from './key-history.ts';
+import { ILLEGAL } from './models/index.ts';
+import type { StepBudget } from './data/step-budget.ts';
+import { StateDemand, type StateKind } from './state-demand.ts';
+import { ABSENT, type State, type ValueTable } from './data/value-table.ts';
+import { PlacedSet, Visited } from './visited.ts';
 
 export type SearchResult =
   | { readonly kind: 'ordered' }

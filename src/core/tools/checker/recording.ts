@@ -7,15 +7,15 @@
  * retries by request id, because they may have taken effect before their call.
  */
 
-import { Client, type Request, type ResponseTo, type Sender } from '../../runtime/client/client.js';
-import type { Settle } from '../../runtime/client/exchanges/exchange.js';
-import { EXIT, OmnikvError } from '../../base/errors.js';
-import { realClock } from '../../io/platform/node/real-time.js';
-import type { Clock } from '../../io/platform/ports/index.js';
-import { systemError } from '../../base/system-error.js';
-import { formatHistoryEvent, HISTORY_HEADER } from './history-lines.js';
-import { HistoryRecorder } from './history-recorder.js';
-import { recordCall } from './store-history.js';
+import { Client, type Request, type ResponseTo, type Sender } from '../../runtime/client/client.ts';
+import type { Settle } from '../../runtime/client/exchanges/exchange.ts';
+import { EXIT, OmnikvError } from '../../base/errors.ts';
+import { realClock } from '../../io/platform/node/real-time.ts';
+import type { Clock } from '../../io/platform/ports/index.ts';
+import { systemError } from '../../base/system-error.ts';
+import { formatHistoryEvent, HISTORY_HEADER } from './history-lines.ts';
+import { HistoryRecorder } from './history-recorder.ts';
+import { recordCall } from './store-history.ts';
 
 export interface RecordHistoryOptions {
   /**

@@ -7,17 +7,17 @@
  * QuickXplain (Junker 2004), and its result is checked once more.
  */
 
-import type { BasicEntry } from './data/history.js';
+import type { BasicEntry } from './data/history.ts';
 import {
   relaxed,
   type CertainOperation,
   type KeyHistory,
   type PossibleOperation,
-} from './key-history.js';
-import { searchOrder } from './order-search.js';
-import type { StepBudget } from './data/step-budget.js';
-import { usefulOperations } from './useful-operations.js';
-import type { ValueTable } from './data/value-table.js';
+} from './key-history.ts';
+import { searchOrder } from './order-search.ts';
+import type { StepBudget } from './data/step-budget.ts';
+import { usefulOperations } from './useful-operations.ts';
+import type { ValueTable } from './data/value-table.ts';
 
 const MAX_STEPS_PER_SEARCH = 100_000;
 /**

@@ -8,11 +8,11 @@
  * no later response can distinguish them.
  */
 
-import type { BasicOperation, BasicResult } from './data/history.js';
-import type { CertainOperation, PossibleOperation } from './key-history.js';
-import { madeBy, modelOf, neededBy } from './models/index.js';
-import { NumberIslands, type Island } from './number-islands.js';
-import { ABSENT, type State, type ValueTable } from './data/value-table.js';
+import type { BasicOperation, BasicResult } from './data/history.ts';
+import type { CertainOperation, PossibleOperation } from './key-history.ts';
+import { madeBy, modelOf, neededBy } from './models/index.ts';
+import { NumberIslands, type Island } from './number-islands.ts';
+import { ABSENT, type State, type ValueTable } from './data/value-table.ts';
 
 interface Demand {
   /** The only state in which the operation is legal, if there is exactly one. */

@@ -3,15 +3,15 @@
  * is the input of the linearizability checker.
  */
 
-import type { Request, ResponseTo } from '../../runtime/client/client.js';
-import type { VersionedValue } from '../../logic/kv/model/value.js';
+import type { Request, ResponseTo } from '../../runtime/client/client.ts';
+import type { VersionedValue } from '../../logic/kv/model/value.ts';
 import {
   checkOperation,
   type Condition,
   type Statement,
   type Transaction,
-} from '../../logic/kv/operations/index.js';
-import type { OperationReply, StatementReply } from '../../logic/kv/operations/replies.js';
+} from '../../logic/kv/operations/index.ts';
+import type { OperationReply, StatementReply } from '../../logic/kv/operations/replies.ts';
 import type {
   Conditions,
   HeldValue,
@@ -19,8 +19,8 @@ import type {
   HistoryResult,
   HistoryStatement,
   StatementResult,
-} from './data/history.js';
-import type { HistoryRecorder } from './history-recorder.js';
+} from './data/history.ts';
+import type { HistoryRecorder } from './history-recorder.ts';
 
 type Response = ResponseTo<Request> | OperationReply;
 

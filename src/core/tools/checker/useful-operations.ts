@@ -6,9 +6,9 @@
  * no verdict and shortens the search for a linearizable order.
  */
 
-import type { KeyHistory, PossibleOperation } from './key-history.js';
-import { modelOf, neededBy, type NeededStates } from './models/index.js';
-import type { State, ValueTable } from './data/value-table.js';
+import type { KeyHistory, PossibleOperation } from './key-history.ts';
+import { modelOf, neededBy, type NeededStates } from './models/index.ts';
+import type { State, ValueTable } from './data/value-table.ts';
 
 class Needs {
   readonly #states = new Set<State>();

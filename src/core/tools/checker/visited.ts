@@ -8,7 +8,7 @@
  * with equal effects) matters, and having used fewer is never worse.
  */
 
-import type { State } from './data/value-table.js';
+import type { State } from './data/value-table.ts';
 
 const FULL = 0xffffffff;
 const NO_COUNTS = new Uint32Array(0);

@@ -5,9 +5,9 @@
 
 import { once } from 'node:events';
 
-import { OmnikvError } from '../../base/errors.js';
-import { formatDuration } from '../../base/text.js';
-import { findNode } from '../../io/platform/programs/find-node.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { formatDuration } from '../../base/text.ts';
+import { findNode } from '../../io/platform/programs/find-node.ts';
 
 /** A disk that must spin up, or an automatic mount, takes a few seconds. */
 const ANSWER_MS = 10_000;

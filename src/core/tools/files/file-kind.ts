@@ -3,10 +3,10 @@
  * name the command that reads it.
  */
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
-import { shellQuote } from '../../base/text.js';
-import { APPEND_ONLY_ADVICE, nameOfInput, redisCommandsAdvice, type Input } from './input.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
+import { OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { shellQuote } from '../../base/text.ts';
+import { APPEND_ONLY_ADVICE, nameOfInput, redisCommandsAdvice, type Input } from './input.ts';
 
 interface KindEntry {
   /** Matches the first bytes, read as Latin-1. */

@@ -1,7 +1,7 @@
 /** Files that a user names on the command line: paths, `-`, pipes and gzip. */
 
-export { requireAnswer } from './dead-mount.js';
-export { kindOfInput, rejectOtherKind } from './file-kind.js';
+export { requireAnswer } from './dead-mount.ts';
+export { kindOfInput, rejectOtherKind } from './file-kind.ts';
 export {
   adviceForDirectory,
   nodeDataIn,
@@ -11,7 +11,7 @@ export {
   openRawInput,
   readError,
   redisCommandsAdvice,
-} from './input.js';
-export { isStandardOutput, makePrivateIfNew, writeOutput } from './output.js';
-export { openSeekable, readFromStart, type SeekableFile } from './seekable.js';
-export { TemporaryFile } from './temporary-file.js';
+} from './input.ts';
+export { isStandardOutput, makePrivateIfNew, writeOutput } from './output.ts';
+export { openSeekable, readFromStart, type SeekableFile } from './seekable.ts';
+export { TemporaryFile } from './temporary-file.ts';

@@ -16,10 +16,10 @@ import { join, resolve } from 'node:path';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 
-import { advice, omnikv, startNodes, type Advice } from '../../base/advice/index.js';
-import { codeOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.js';
-import { shellQuote } from '../../base/text.js';
-import { homeOf } from '../../management/cluster/directory/cluster-home.js';
+import { advice, omnikv, startNodes, type Advice } from '../../base/advice/index.ts';
+import { codeOf, OmnikvError, reasonOf, type ErrorId } from '../../base/errors.ts';
+import { shellQuote } from '../../base/text.ts';
+import { homeOf } from '../../management/cluster/directory/cluster-home.ts';
 
 const STANDARD_INPUT: ReadonlySet<string> = new Set(['-', '/dev/stdin', '/dev/fd/0']);
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);

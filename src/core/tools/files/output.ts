@@ -16,9 +16,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { createGzip } from 'node:zlib';
 
-import { codeOf, isError, OmnikvError } from '../../base/errors.js';
-import { isOutOfSpace, systemError } from '../../base/system-error.js';
-import { syncDirectoryIfPossible, writeSyncedFile } from './synced-file.js';
+import { codeOf, isError, OmnikvError } from '../../base/errors.ts';
+import { isOutOfSpace, systemError } from '../../base/system-error.ts';
+import { syncDirectoryIfPossible, writeSyncedFile } from './synced-file.ts';
 
 export interface WriteOutputOptions {
   /** Binary data is not written to a terminal. */

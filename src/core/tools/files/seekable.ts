@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 
-import { nodeFileSystem } from '../../io/platform/node/node-file-system.js';
-import { systemError } from '../../base/system-error.js';
-import { nameOfInput, type Input } from './input.js';
-import { TemporaryFile } from './temporary-file.js';
+import { nodeFileSystem } from '../../io/platform/node/node-file-system.ts';
+import { systemError } from '../../base/system-error.ts';
+import { nameOfInput, type Input } from './input.ts';
+import { TemporaryFile } from './temporary-file.ts';
 
 export interface SeekableFile {
   readonly sizeBytes: number;

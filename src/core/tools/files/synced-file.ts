@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 
-import { codeOf } from '../../base/errors.js';
+import { codeOf } from '../../base/errors.ts';
 
 /**
  * A file is synced whenever it has grown by this much. One sync of a whole backup would keep the disk

@@ -11,7 +11,7 @@ import { appendFileSync, closeSync, openSync, readSync, unlinkSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
 
 const UNWRITABLE: ReadonlySet<string | undefined> = new Set(['EROFS', 'EACCES', 'ENOENT']);
 

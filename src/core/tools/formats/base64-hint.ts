@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-import type { JsonNode } from './json-parser.js';
+import type { JsonNode } from './json-parser.ts';
 
 const BASE64 = /^[A-Za-z\d+/]*={0,2}$/;
 

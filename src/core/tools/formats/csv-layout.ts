@@ -5,8 +5,8 @@
 
 import { parse, type Options } from 'csv-parse/sync';
 
-import { FormatError, isKind, MAX_RECORD_LENGTH, quoted, type ColumnChoice } from './record.js';
-import { detectTabQuoting, type Quoting } from './table-quoting.js';
+import { FormatError, isKind, MAX_RECORD_LENGTH, quoted, type ColumnChoice } from './record.ts';
+import { detectTabQuoting, type Quoting } from './table-quoting.ts';
 
 export interface CsvChoice extends ColumnChoice {
   readonly delimiter?: string | undefined;

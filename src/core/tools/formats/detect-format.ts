@@ -6,13 +6,13 @@
  * input is a list of operations only if one of them cannot be a row, and no other line looks like one.
  */
 
-import { advice, again } from '../../base/advice/index.js';
-import { redisCommandsAdvice, type Input } from '../files/index.js';
-import { hasKnownHeader } from './csv-layout.js';
-import { ASSIGNMENT } from './read-env.js';
-import { isScanOutput } from './read-scan.js';
-import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.js';
-import { decodeHead } from './text-input.js';
+import { advice, again } from '../../base/advice/index.ts';
+import { redisCommandsAdvice, type Input } from '../files/index.ts';
+import { hasKnownHeader } from './csv-layout.ts';
+import { ASSIGNMENT } from './read-env.ts';
+import { isScanOutput } from './read-scan.ts';
+import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.ts';
+import { decodeHead } from './text-input.ts';
 
 export const IMPORT_FORMATS = [
   'json',

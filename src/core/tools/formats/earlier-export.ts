@@ -1,4 +1,4 @@
-import type { Input } from '../files/index.js';
+import type { Input } from '../files/index.ts';
 
 const HEAD_BYTES = 64;
 

@@ -1,9 +1,9 @@
 /** The fields `ttlFrom` and `exportedRecords`, by which an export keeps its deadlines and shows whether it is whole. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { parseJson } from '../../base/json.js';
-import type { Times } from '../redis-transfer/key-piece.js';
-import { FormatError, quoted, wholeNumberOf } from './record.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { parseJson } from '../../base/json.ts';
+import type { Times } from '../redis-transfer/key-piece.ts';
+import { FormatError, quoted, wholeNumberOf } from './record.ts';
 
 /** An export has fewer records than its first one states. */
 export interface Shortfall {

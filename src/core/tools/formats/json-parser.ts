@@ -8,9 +8,9 @@
 import { TextDecoder } from 'node:util';
 import { Tokenizer, TokenizerError, TokenType } from '@streamparser/json';
 
-import { unexpectedCharacterIn } from '../../base/error-texts.js';
-import { findOpenQuote, SpanningString } from './json-string.js';
-import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.js';
+import { unexpectedCharacterIn } from '../../base/error-texts.ts';
+import { findOpenQuote, SpanningString } from './json-string.ts';
+import { FormatError, MAX_RECORD_LENGTH, quoted } from './record.ts';
 
 /** `text` is the compact JSON text, with numbers exactly as they were written. */
 export type JsonNode = { readonly text: string; readonly line: number } & (

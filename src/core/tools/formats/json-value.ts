@@ -4,9 +4,9 @@
 
 import { isUtf8 } from 'node:buffer';
 
-import type { Value } from '../../logic/kv/model/value.js';
-import type { JsonMember, JsonNode } from './json-parser.js';
-import { isKind, valueOfKind, valueOfText } from './record.js';
+import type { Value } from '../../logic/kv/model/value.ts';
+import type { JsonMember, JsonNode } from './json-parser.ts';
+import { isKind, valueOfKind, valueOfText } from './record.ts';
 
 const MAX_U64_DIGITS = 20;
 

@@ -1,13 +1,13 @@
 /** Checks that the Redis records of a file form whole keys, which can be written as they are. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
 import {
   describeKey,
   rankOfId,
   type KeyPiece,
   type StreamItem,
-} from '../redis-transfer/key-piece.js';
-import { FormatError } from './record.js';
+} from '../redis-transfer/key-piece.ts';
+import { FormatError } from './record.ts';
 
 const ADVICE = 'The file may be cut off, filtered or sorted. Import it as omnikv export wrote it.';
 

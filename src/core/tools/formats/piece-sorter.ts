@@ -1,8 +1,8 @@
 import { deserialize, serialize } from 'node:v8';
 
-import { TemporaryFile } from '../files/index.js';
-import { bytesIn, hasFieldTtls, type Content, type KeyPiece } from '../redis-transfer/key-piece.js';
-import { RecordSorter } from './record-sorter.js';
+import { TemporaryFile } from '../files/index.ts';
+import { bytesIn, hasFieldTtls, type Content, type KeyPiece } from '../redis-transfer/key-piece.ts';
+import { RecordSorter } from './record-sorter.ts';
 
 type PieceHead = Omit<KeyPiece, 'content'>;
 /** Where the file of large contents holds one. */

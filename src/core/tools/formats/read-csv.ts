@@ -12,9 +12,9 @@ import {
   widthOf,
   type CsvLayout,
   type Row,
-} from './csv-layout.js';
-import { recordCountOfText, timesOf } from './export-fields.js';
-import { unescapeFormulas } from './formula-escape.js';
+} from './csv-layout.ts';
+import { recordCountOfText, timesOf } from './export-fields.ts';
+import { unescapeFormulas } from './formula-escape.ts';
 import {
   droppedExpiry,
   FormatError,
@@ -26,9 +26,9 @@ import {
   valueOfText,
   type KeyRecord,
   type RecordSink,
-} from './record.js';
-import { doubtsAbout, unescapeCell } from './table-quoting.js';
-import type { TextChunks } from './text-input.js';
+} from './record.ts';
+import { doubtsAbout, unescapeCell } from './table-quoting.ts';
+import type { TextChunks } from './text-input.ts';
 
 const QUOTING =
   'Put double quotes around a cell that holds a separator, and double a quote inside it.';

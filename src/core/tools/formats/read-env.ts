@@ -10,10 +10,10 @@
  * would read differently gets a note.
  */
 
-import type { Value } from '../../logic/kv/model/value.js';
-import { valueOfBytes } from './json-value.js';
-import { FormatError, MAX_RECORD_LENGTH, quoted, valueOfText, type RecordSink } from './record.js';
-import { forEachLine, type TextChunks } from './text-input.js';
+import type { Value } from '../../logic/kv/model/value.ts';
+import { valueOfBytes } from './json-value.ts';
+import { FormatError, MAX_RECORD_LENGTH, quoted, valueOfText, type RecordSink } from './record.ts';
+import { forEachLine, type TextChunks } from './text-input.ts';
 
 export const ASSIGNMENT = /^\s*(?:export\s+|declare -x )?([\p{L}\p{N}_./:-]+)\s*=(.*)$/su;
 

@@ -5,12 +5,12 @@
 
 import { isUtf8 } from 'node:buffer';
 
-import { advice, again, omnikv } from '../../base/advice/index.js';
-import type { Value } from '../../logic/kv/model/value.js';
-import { Base64Hint } from './base64-hint.js';
-import { recordCountOfText, timesOf } from './export-fields.js';
-import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.js';
-import { fieldOf, plainOfMembers, valueOfBytes, valueOfJson } from './json-value.js';
+import { advice, again, omnikv } from '../../base/advice/index.ts';
+import type { Value } from '../../logic/kv/model/value.ts';
+import { Base64Hint } from './base64-hint.ts';
+import { recordCountOfText, timesOf } from './export-fields.ts';
+import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.ts';
+import { fieldOf, plainOfMembers, valueOfBytes, valueOfJson } from './json-value.ts';
 import {
   bytesOfBase64,
   droppedExpiry,
@@ -23,9 +23,9 @@ import {
   type ColumnChoice,
   type KeyRecord,
   type RecordSink,
-} from './record.js';
-import { pieceOfJson } from './redis-record.js';
-import type { TextChunks } from './text-input.js';
+} from './record.ts';
+import { pieceOfJson } from './redis-record.ts';
+import type { TextChunks } from './text-input.ts';
 
 /** The shape `json` means records with a key field and a value field. */
 export type JsonShape = 'json' | 'json-object' | 'etcd' | 'consul';

@@ -2,11 +2,11 @@
  * Reads the text output of `omnikv scan`: a key, a tab, and a number, a JSON string or base64.
  */
 
-import { advice, omnikv } from '../../base/advice/index.js';
-import { parseJson } from '../../base/json.js';
-import type { Value } from '../../logic/kv/model/value.js';
-import { FormatError, valueOfKind, type RecordSink } from './record.js';
-import { forEachLine, type TextChunks } from './text-input.js';
+import { advice, omnikv } from '../../base/advice/index.ts';
+import { parseJson } from '../../base/json.ts';
+import type { Value } from '../../logic/kv/model/value.ts';
+import { FormatError, valueOfKind, type RecordSink } from './record.ts';
+import { forEachLine, type TextChunks } from './text-input.ts';
 
 const SCAN_LINE = /^([^\t"][^\t]*)\t(\d+|".*"|base64:[\w+/=]*)$/s;
 const ADVICE = advice`to write every key and value in a form that import restores exactly: ${omnikv`export`}`;

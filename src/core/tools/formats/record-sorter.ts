@@ -5,10 +5,10 @@
  * The sort is stable, so records with the same key keep the order in which they were added.
  */
 
-import { compareKeys } from '../../base/codec/utf8.js';
-import { TemporaryFile } from '../files/index.js';
-import type { Value } from '../../logic/kv/model/value.js';
-import { textOfValue, type KeyRecord } from './record.js';
+import { compareKeys } from '../../base/codec/utf8.ts';
+import { TemporaryFile } from '../files/index.ts';
+import type { Value } from '../../logic/kv/model/value.ts';
+import { textOfValue, type KeyRecord } from './record.ts';
 
 /** A record in a form that JSON keeps. A record without times, the usual case, has three fields. */
 type Entry = readonly [key: string, kind: Value['kind'], text: string, times?: object];

@@ -3,11 +3,11 @@
  * (u64, text or bytes).
  */
 
-import type { Advice } from '../../base/advice/index.js';
-import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
-import { parseU64, type Value } from '../../logic/kv/model/value.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import type { KeyPiece } from '../redis-transfer/key-piece.js';
+import type { Advice } from '../../base/advice/index.ts';
+import { MAX_LONG_TTL_MS, MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.ts';
+import { parseU64, type Value } from '../../logic/kv/model/value.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import type { KeyPiece } from '../redis-transfer/key-piece.ts';
 
 export interface KeyRecord {
   readonly key: string;

@@ -7,19 +7,19 @@
 
 import * as z from 'zod/mini';
 
-import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import { utf8ByteLength } from '../../base/text.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import { utf8ByteLength } from '../../base/text.ts';
 import {
   bytesIn,
   type Content,
   type Field,
   type KeyPiece,
   type Times,
-} from '../redis-transfer/key-piece.js';
-import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { timesOf, ttlFromOf } from './export-fields.js';
-import { FormatError, MAX_RECORD_LENGTH } from './record.js';
+} from '../redis-transfer/key-piece.ts';
+import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { timesOf, ttlFromOf } from './export-fields.ts';
+import { FormatError, MAX_RECORD_LENGTH } from './record.ts';
 
 /** JSON needs six characters for each of these. */
 const LONG_ESCAPE = /[\0-\x07\x0b\x0e-\x1f]/;

@@ -6,10 +6,10 @@
  * once.
  */
 
-import { bytesOfText } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
-import { nameOfInput, type Input } from '../files/index.js';
-import { checkKey, checkValue } from '../../logic/kv/model/validate.js';
+import { bytesOfText } from '../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { nameOfInput, type Input } from '../files/index.ts';
+import { checkKey, checkValue } from '../../logic/kv/model/validate.ts';
 import {
   describeKey,
   exceededLimit,
@@ -18,25 +18,25 @@ import {
   type KeyPiece,
   type KeyPlace,
   type Times,
-} from '../redis-transfer/key-piece.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { detectLayout, type CsvChoice } from './csv-layout.js';
-import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.js';
+} from '../redis-transfer/key-piece.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { detectLayout, type CsvChoice } from './csv-layout.ts';
+import { readSample, type DetectedFormat, type ImportFormat } from './detect-format.ts';
 import {
   describeExpired,
   splitExportFields,
   StatedRecords,
   type Shortfall,
-} from './export-fields.js';
-import { PieceSequence } from './piece-sequence.js';
-import { PieceSorter } from './piece-sorter.js';
-import { readCsv } from './read-csv.js';
-import { readEnv } from './read-env.js';
-import { readJson, type JsonChoice } from './read-json.js';
-import { readScan } from './read-scan.js';
-import { RecordSorter } from './record-sorter.js';
-import { FormatError, quoted, type KeyRecord, type RecordSink } from './record.js';
-import { AppendedUtf16, decodeText, forEachLine } from './text-input.js';
+} from './export-fields.ts';
+import { PieceSequence } from './piece-sequence.ts';
+import { PieceSorter } from './piece-sorter.ts';
+import { readCsv } from './read-csv.ts';
+import { readEnv } from './read-env.ts';
+import { readJson, type JsonChoice } from './read-json.ts';
+import { readScan } from './read-scan.ts';
+import { RecordSorter } from './record-sorter.ts';
+import { FormatError, quoted, type KeyRecord, type RecordSink } from './record.ts';
+import { AppendedUtf16, decodeText, forEachLine } from './text-input.ts';
 
 export interface StageOptions extends CsvChoice {
   readonly format: DetectedFormat;

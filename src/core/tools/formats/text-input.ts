@@ -1,13 +1,13 @@
 /** Reads an input as text, and explains a wrong encoding in terms of `--encoding`. */
 
-import { advice, again } from '../../base/advice/index.js';
+import { advice, again } from '../../base/advice/index.ts';
 import {
   decodeChunks,
   decodeLeniently,
   hasNulInFirstLine,
   InvalidTextError,
-} from '../../base/text/decode.js';
-import { FormatError, MAX_RECORD_LENGTH } from './record.js';
+} from '../../base/text/decode.ts';
+import { FormatError, MAX_RECORD_LENGTH } from './record.ts';
 
 export type TextChunks = AsyncIterable<string>;
 

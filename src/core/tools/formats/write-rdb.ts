@@ -1,8 +1,8 @@
 /** Writes an export as an RDB file, which Redis and Valkey load. */
 
-import { arrayOfBytes, bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
-import { TemporaryFile } from '../files/index.js';
-import { bytesOfValue } from '../../logic/kv/redis/native-keys.js';
+import { arrayOfBytes, bytesOfText, type ByteString } from '../../base/codec/byte-string.ts';
+import { TemporaryFile } from '../files/index.ts';
+import { bytesOfValue } from '../../logic/kv/redis/native-keys.ts';
 import {
   databaseRecord,
   expiryRecord,
@@ -11,10 +11,10 @@ import {
   sealFile,
   ValueWriter,
   type ListpackForm,
-} from '../../logic/rdb/index.js';
-import { hasFieldTtls, type KeyPiece } from '../redis-transfer/key-piece.js';
-import { editsOf } from '../redis-transfer/piece-edits.js';
-import type { KeyRecord } from './record.js';
+} from '../../logic/rdb/index.ts';
+import { hasFieldTtls, type KeyPiece } from '../redis-transfer/key-piece.ts';
+import { editsOf } from '../redis-transfer/piece-edits.ts';
+import type { KeyRecord } from './record.ts';
 
 const CHUNK_BYTES = 64 * 1_024;
 const MAX_HELD_BYTES = 1_024 * 1_024;

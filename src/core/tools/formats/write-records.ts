@@ -4,11 +4,11 @@
  * record, which a cut always removes and a filter often keeps.
  */
 
-import type { KeyPiece } from '../redis-transfer/key-piece.js';
-import { END_OF_EXPORT, ttlFromOf } from './export-fields.js';
-import { escapeFormulas } from './formula-escape.js';
-import { textOfValue, type KeyRecord } from './record.js';
-import { jsonOfLibrary, jsonOfPiece, type NamedLibrary } from './redis-record.js';
+import type { KeyPiece } from '../redis-transfer/key-piece.ts';
+import { END_OF_EXPORT, ttlFromOf } from './export-fields.ts';
+import { escapeFormulas } from './formula-escape.ts';
+import { textOfValue, type KeyRecord } from './record.ts';
+import { jsonOfLibrary, jsonOfPiece, type NamedLibrary } from './redis-record.ts';
 
 export const EXPORT_FORMATS = ['jsonl', 'csv'] as const;
 

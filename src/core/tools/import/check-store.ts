@@ -3,11 +3,11 @@
  * for the copy. The keys of a server are spooled, because its clients wait, and may change them.
  */
 
-import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
-import { errorIdOf } from '../../base/errors.js';
-import { printable } from '../../base/text.js';
-import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
-import { checkKey } from '../../logic/kv/model/validate.js';
+import { bytesOfText, type ByteString } from '../../base/codec/byte-string.ts';
+import { errorIdOf } from '../../base/errors.ts';
+import { printable } from '../../base/text.ts';
+import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.ts';
+import { checkKey } from '../../logic/kv/model/validate.ts';
 import {
   describeKey,
   workOf,
@@ -16,10 +16,10 @@ import {
   type KeyPlace,
   type Unfinished,
   type WallClock,
-} from '../redis-transfer/index.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
-import { isSameRead } from './compare-reads.js';
+} from '../redis-transfer/index.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { checkLibrary } from '../../logic/redis-commands/functions/library.ts';
+import { isSameRead } from './compare-reads.ts';
 import {
   endsKey,
   placeOf,
@@ -27,9 +27,9 @@ import {
   type ImportData,
   type ImportItem,
   type ImportScope,
-} from './import-data.js';
-import { pack } from './packed-key.js';
-import { PlaceSpool, Spool } from './spool.js';
+} from './import-data.ts';
+import { pack } from './packed-key.ts';
+import { PlaceSpool, Spool } from './spool.ts';
 
 export interface CheckOptions {
   readonly format: string;

@@ -1,11 +1,11 @@
 /** Compares everything in a source's scope with a cluster, for `import --compare` and before a copy. */
 
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import type { Exchange, WallClock } from '../redis-transfer/index.js';
-import { compareNames, type KeyTally } from './compare.js';
-import { compareValues, type ValueComparison } from './compare-values.js';
-import type { ImportData } from './import-data.js';
-import { compareLibraries } from './libraries.js';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import type { Exchange, WallClock } from '../redis-transfer/index.ts';
+import { compareNames, type KeyTally } from './compare.ts';
+import { compareValues, type ValueComparison } from './compare-values.ts';
+import type { ImportData } from './import-data.ts';
+import { compareLibraries } from './libraries.ts';
 
 export interface CopyComparison extends ValueComparison {
   readonly extra: KeyTally;

@@ -1,16 +1,16 @@
 /** Tells whether two reads of a server have found the same keys. */
 
-import { MAX_SKEW_MS, type KeyPlace, type WallClock } from '../redis-transfer/index.js';
-import { NameIndex } from './compare.js';
-import type { ImportData, ImportItem } from './import-data.js';
+import { MAX_SKEW_MS, type KeyPlace, type WallClock } from '../redis-transfer/index.ts';
+import { NameIndex } from './compare.ts';
+import type { ImportData, ImportItem } from './import-data.ts';
 import {
   DEADLINE_TOLERANCE_MS,
   digestAt,
   isSameDeadline,
   summariesOf,
   type KeySummary,
-} from './key-summary.js';
-import { Spool } from './spool.js';
+} from './key-summary.ts';
+import { Spool } from './spool.ts';
 
 const SUMMARY_BYTES = 128;
 const FIELD_BYTES = 48;

@@ -1,6 +1,6 @@
 /** Finds out which keys of a source a cluster has with the same value and expiry. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
 import {
   DatabaseReader,
   readKeys,
@@ -9,16 +9,16 @@ import {
   type KeyPiece,
   type KeyPlace,
   type WallClock,
-} from '../redis-transfer/index.js';
-import type { Times } from '../redis-transfer/key-piece.js';
-import { KeyTally } from './compare.js';
-import type { ImportData } from './import-data.js';
+} from '../redis-transfer/index.ts';
+import type { Times } from '../redis-transfer/key-piece.ts';
+import { KeyTally } from './compare.ts';
+import type { ImportData } from './import-data.ts';
 import {
   DEADLINE_TOLERANCE_MS,
   isSameDeadline,
   summariesOf,
   type KeySummary,
-} from './key-summary.js';
+} from './key-summary.ts';
 
 export interface ValueComparison {
   /** Includes the keys that are missing only because they have expired. */

@@ -1,14 +1,14 @@
 /** Compares the names of a source's keys with those of a cluster. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { MAX_VALUE_BYTES } from '../../base/limits.js';
-import { splitPrefixes } from '../../logic/kv/model/prefixes.js';
-import { nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import { DatabaseReader, scanKeys, type Exchange, type KeyPlace } from '../redis-transfer/index.js';
-import type { ImportData } from './import-data.js';
-import { DEADLINE_TOLERANCE_MS } from './key-summary.js';
-import { isDraftName } from './key-draft.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_VALUE_BYTES } from '../../base/limits.ts';
+import { splitPrefixes } from '../../logic/kv/model/prefixes.ts';
+import { nativeKeyOf } from '../../logic/kv/redis/native-keys.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import { DatabaseReader, scanKeys, type Exchange, type KeyPlace } from '../redis-transfer/index.ts';
+import type { ImportData } from './import-data.ts';
+import { DEADLINE_TOLERANCE_MS } from './key-summary.ts';
+import { isDraftName } from './key-draft.ts';
 
 const MAX_NAMED_KEYS = 100;
 const GROUP_KEYS = 2_000;

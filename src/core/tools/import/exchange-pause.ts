@@ -1,11 +1,11 @@
 /** Predicts whether the exchange of a replacement makes the cluster's clients wait for long. */
 
-import { TABLE_SWAP_LEVEL } from '../../logic/kv/model/format-constants.js';
-import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
-import type { NodeStatus } from '../../logic/wire/node-status.js';
-import type { Client, SendOptions } from '../../runtime/client/index.js';
-import type { KeyTally } from './compare.js';
-import type { ImportData } from './import-data.js';
+import { TABLE_SWAP_LEVEL } from '../../logic/kv/model/format-constants.ts';
+import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.ts';
+import type { NodeStatus } from '../../logic/wire/node-status.ts';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
+import type { KeyTally } from './compare.ts';
+import type { ImportData } from './import-data.ts';
 
 /** A node moves about this many strings with a TTL in a second, in or out. */
 const MOVES_PER_SECOND = 30_000;

@@ -1,12 +1,12 @@
 /** What every source of an import becomes once it has been read and validated. */
 
-import { advice, again } from '../../base/advice/index.js';
-import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
-import { valueSizeBytes } from '../../logic/kv/model/value.js';
-import { checkLibrary } from '../../logic/redis-commands/functions/library.js';
-import type { Shortfall, StagedImport } from '../formats/index.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
+import { advice, again } from '../../base/advice/index.ts';
+import { bytesOfText, type ByteString } from '../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { valueSizeBytes } from '../../logic/kv/model/value.ts';
+import { checkLibrary } from '../../logic/redis-commands/functions/library.ts';
+import type { Shortfall, StagedImport } from '../formats/index.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
 import {
   ALL_DATABASES,
   bytesIn,
@@ -14,7 +14,7 @@ import {
   type KeyPlace,
   type NativeKey,
   type PackedKey,
-} from '../redis-transfer/index.js';
+} from '../redis-transfer/index.ts';
 
 export type ImportItem = KeyPiece | PackedKey | NativeKey;
 

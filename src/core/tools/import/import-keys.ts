@@ -1,23 +1,23 @@
 /** The steps of an import without `--replace`: compare, save what it overwrites, and store the libraries and keys. */
 
-import { advice, again, omnikv } from '../../base/advice/index.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import type { Client } from '../../runtime/client/index.js';
+import { advice, again, omnikv } from '../../base/advice/index.ts';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Client } from '../../runtime/client/index.ts';
 import {
   clusterExchange,
   errorOfRejection,
   RejectionError,
   type Exchange,
-} from '../redis-transfer/index.js';
-import { compareNames, findCollections, findExisting, KeyTally, ownPrefixes } from './compare.js';
-import { compareValues } from './compare-values.js';
-import { isCopy, type ImportData } from './import-data.js';
-import { isRecorded, keyToRecord, recordImport } from './import-record.js';
-import { compareLibraries, findOtherVersions, storeLibraries } from './libraries.js';
-import { OverwrittenKeys } from './overwritten-keys.js';
-import { PlainImport, type PlainOptions } from './plain-import.js';
+} from '../redis-transfer/index.ts';
+import { compareNames, findCollections, findExisting, KeyTally, ownPrefixes } from './compare.ts';
+import { compareValues } from './compare-values.ts';
+import { isCopy, type ImportData } from './import-data.ts';
+import { isRecorded, keyToRecord, recordImport } from './import-record.ts';
+import { compareLibraries, findOtherVersions, storeLibraries } from './libraries.ts';
+import { OverwrittenKeys } from './overwritten-keys.ts';
+import { PlainImport, type PlainOptions } from './plain-import.ts';
 
 export type ImportEvent =
   | { readonly kind: 'notCompared'; readonly keys: 'existing' | 'extra'; readonly reason: string }

@@ -8,9 +8,9 @@
 
 import { hash } from 'node:crypto';
 
-import { importRecordOf } from '../../logic/kv/redis/replacement.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import type { Client, SendOptions } from '../../runtime/client/index.js';
+import { importRecordOf } from '../../logic/kv/redis/replacement.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
 import {
   clusterExchange,
   RejectionError,
@@ -18,8 +18,8 @@ import {
   unitOf,
   type Exchange,
   type KeyPlace,
-} from '../redis-transfer/index.js';
-import { endsKey, placeOf, type ImportData } from './import-data.js';
+} from '../redis-transfer/index.ts';
+import { endsKey, placeOf, type ImportData } from './import-data.ts';
 
 /** A record forgets the oldest import beyond this number. */
 const MAX_IMPORTS = 1_000;

@@ -1,11 +1,11 @@
 /** Opens any source of `omnikv import` as `ImportData`, compares it with a cluster, and stores it. */
 
-export { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-export { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
-export { checkStore } from './check-store.js';
-export { KeyTally } from './compare.js';
-export { compareCopy, type CopyComparison } from './compare-copy.js';
-export { dataOfText, isCopy, rejectChanged, type ImportData } from './import-data.js';
+export { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+export { nameOfLibrary } from '../../logic/redis-commands/functions/library.ts';
+export { checkStore } from './check-store.ts';
+export { KeyTally } from './compare.ts';
+export { compareCopy, type CopyComparison } from './compare-copy.ts';
+export { dataOfText, isCopy, rejectChanged, type ImportData } from './import-data.ts';
 export {
   importKeys,
   type ImportEvent,
@@ -13,10 +13,10 @@ export {
   type ImportOptions,
   type ImportOutcome,
   type Mixture,
-} from './import-keys.js';
-export { keyToRecord, recordImport } from './import-record.js';
-export { describeLibraries } from './libraries.js';
-export type { OverwrittenKeys } from './overwritten-keys.js';
+} from './import-keys.ts';
+export { keyToRecord, recordImport } from './import-record.ts';
+export { describeLibraries } from './libraries.ts';
+export type { OverwrittenKeys } from './overwritten-keys.ts';
 export {
   previewReplacement,
   replaceKeys,
@@ -24,7 +24,7 @@ export {
   type Preview,
   type ReplaceStep,
   type SaveOptions,
-} from './replace-keys.js';
+} from './replace-keys.ts';
 export {
   countSavedKeys,
   describeSavedFile,
@@ -32,12 +32,12 @@ export {
   replacedKeysIn,
   selectedKeysIn,
   withSavedSelection,
-} from './replaced-file.js';
+} from './replaced-file.ts';
 export {
   newReplacementId,
   parsePlan,
   ReplacementClient,
   type Replacement,
-} from './replacement-client.js';
-export { narrow } from './selection.js';
-export { StateKeys, type Flushed } from './state-keys.js';
+} from './replacement-client.ts';
+export { narrow } from './selection.ts';
+export { StateKeys, type Flushed } from './state-keys.ts';

@@ -8,20 +8,20 @@
 
 import { randomBytes } from 'node:crypto';
 
-import { assertRule } from '../../base/assert.js';
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { LONG_COMMAND_TIMEOUT_MS, MAX_REDIS_COMMAND_BYTES } from '../../base/limits.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import { assertRule } from '../../base/assert.ts';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { LONG_COMMAND_TIMEOUT_MS, MAX_REDIS_COMMAND_BYTES } from '../../base/limits.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
 import {
   bytesIn,
   describeKey,
   type Answer,
   type KeyPiece,
   type KeyPlace,
-} from '../redis-transfer/index.js';
-import { hasFieldTtls } from '../redis-transfer/key-piece.js';
-import { expiryOf, transactionsOf, type WriteMode } from './write-commands.js';
+} from '../redis-transfer/index.ts';
+import { hasFieldTtls } from '../redis-transfer/key-piece.ts';
+import { expiryOf, transactionsOf, type WriteMode } from './write-commands.ts';
 
 export interface DraftOptions extends WriteMode {
   readonly place: KeyPlace;

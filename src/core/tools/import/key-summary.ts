@@ -2,16 +2,16 @@
 
 import { hash } from 'node:crypto';
 
-import { bytesOfValue } from '../../logic/kv/redis/native-keys.js';
+import { bytesOfValue } from '../../logic/kv/redis/native-keys.ts';
 import type {
   Content,
   KeyPiece,
   KeyPlace,
   StreamItem,
   Times,
-} from '../redis-transfer/key-piece.js';
-import { placeOf, type ImportItem } from './import-data.js';
-import { unpack } from './packed-key.js';
+} from '../redis-transfer/key-piece.ts';
+import { placeOf, type ImportItem } from './import-data.ts';
+import { unpack } from './packed-key.ts';
 
 export interface KeySummary extends KeyPlace, Times {
   /** The sum of the digests of the elements, apart from the fields that expire. */

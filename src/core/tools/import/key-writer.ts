@@ -3,14 +3,14 @@
  * several transactions share a batch. A large key is built as a draft.
  */
 
-import { assertRule } from '../../base/assert.js';
-import type { Client, SendOptions } from '../../runtime/client/index.js';
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.js';
-import { MAX_GRANT_PREFIX_BYTES } from '../../logic/kv/model/format-constants.js';
-import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import { assertRule } from '../../base/assert.ts';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../base/errors.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.ts';
+import { MAX_GRANT_PREFIX_BYTES } from '../../logic/kv/model/format-constants.ts';
+import { unitBytes, type Unit } from '../../logic/redis-commands/batch/batch.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
 import {
   describeKey,
   errorOfRejection,
@@ -22,10 +22,10 @@ import {
   type KeyPiece,
   type KeyPlace,
   type PackedKey,
-} from '../redis-transfer/index.js';
-import { KeyTally } from './compare.js';
-import { additionOf, KeyDraft, newDraftName } from './key-draft.js';
-import { unpack } from './packed-key.js';
+} from '../redis-transfer/index.ts';
+import { KeyTally } from './compare.ts';
+import { additionOf, KeyDraft, newDraftName } from './key-draft.ts';
+import { unpack } from './packed-key.ts';
 import {
   commandsOf,
   commandsOfPacked,
@@ -33,7 +33,7 @@ import {
   expiryCommands,
   transactionsOf,
   type WriteMode,
-} from './write-commands.js';
+} from './write-commands.ts';
 
 export interface WriterOptions extends Pick<SendOptions, 'deadlineMs'> {
   /** Leaves the keys alone that the cluster has. */

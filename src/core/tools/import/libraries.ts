@@ -1,13 +1,13 @@
 /** Compares the function libraries of a source with those of a cluster, and stores them. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { accepted, runWrites, unitOf, type Exchange } from '../redis-transfer/index.js';
-import type { ImportData } from './import-data.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { SHARED, type OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import { nameOfLibrary } from '../../logic/redis-commands/functions/library.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
+import { accepted, runWrites, unitOf, type Exchange } from '../redis-transfer/index.ts';
+import type { ImportData } from './import-data.ts';
 
 type Source = Pick<ImportData, 'libraries' | 'libraryOwners'>;
 

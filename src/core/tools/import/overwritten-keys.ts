@@ -3,13 +3,13 @@
  * because a user who may only write some keys can merge too.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { MAX_KEYS_PER_READ, MAX_VALUE_BYTES } from '../../base/limits.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { fitsNativeValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
-import { nameOfLibrary } from '../../logic/redis-commands/functions/library.js';
-import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { PieceSorter, RecordSorter, writeExport } from '../formats/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { MAX_KEYS_PER_READ, MAX_VALUE_BYTES } from '../../base/limits.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { fitsNativeValue, nativeKeyOf } from '../../logic/kv/redis/native-keys.ts';
+import { nameOfLibrary } from '../../logic/redis-commands/functions/library.ts';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
+import { PieceSorter, RecordSorter, writeExport } from '../formats/index.ts';
 import {
   clusterExchange,
   DatabaseReader,
@@ -20,9 +20,9 @@ import {
   type KeyPlace,
   type Unfinished,
   type WallClock,
-} from '../redis-transfer/index.js';
-import { mapFieldTimes, type Times } from '../redis-transfer/key-piece.js';
-import { groupsOf } from './compare.js';
+} from '../redis-transfer/index.ts';
+import { mapFieldTimes, type Times } from '../redis-transfer/key-piece.ts';
+import { groupsOf } from './compare.ts';
 
 export class OverwrittenKeys {
   keyCount = 0;

@@ -1,14 +1,14 @@
 /** Converts between the elements of a hash or a list and the leaves in which nodes store them. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { isSmall, itemOf } from '../../logic/kv/redis/collections/leaf.js';
-import { smallFormatOf } from '../../logic/kv/redis/model/values.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { isSmall, itemOf } from '../../logic/kv/redis/collections/leaf.ts';
+import { smallFormatOf } from '../../logic/kv/redis/model/values.ts';
 import {
   hasFieldTtls,
   type Content,
   type KeyPiece,
   type PackedKey,
-} from '../redis-transfer/key-piece.js';
+} from '../redis-transfer/key-piece.ts';
 
 /** Returns undefined unless the content is of a hash without TTLs or a list, and each element fits a small leaf. */
 export function leavesOf(content: Content): ByteString[] | undefined {

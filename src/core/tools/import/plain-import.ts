@@ -1,14 +1,14 @@
 /** Stores the keys of a source, and leaves the cluster's other keys alone. */
 
-import { errorIdOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../base/errors.js';
-import { isEqualValue } from '../../logic/kv/model/value.js';
-import type { Put } from '../../logic/kv/operations/put.js';
-import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
-import { expectReply, type Client } from '../../runtime/client/index.js';
-import type { KeyPiece, NativeKey, WallClock } from '../redis-transfer/index.js';
-import type { KeyTally } from './compare.js';
-import { placeOf, sizeOf, type ImportData } from './import-data.js';
-import { KeyWriter, type WriterOptions } from './key-writer.js';
+import { errorIdOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../base/errors.ts';
+import { isEqualValue } from '../../logic/kv/model/value.ts';
+import type { Put } from '../../logic/kv/operations/put.ts';
+import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.ts';
+import { expectReply, type Client } from '../../runtime/client/index.ts';
+import type { KeyPiece, NativeKey, WallClock } from '../redis-transfer/index.ts';
+import type { KeyTally } from './compare.ts';
+import { placeOf, sizeOf, type ImportData } from './import-data.ts';
+import { KeyWriter, type WriterOptions } from './key-writer.ts';
 
 export interface PlainOptions extends Omit<WriterOptions, 'stage'> {
   /** The native requests in flight. */

@@ -6,18 +6,18 @@
  * happened.
  */
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.js';
-import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.js';
-import type { Scheduler } from '../../io/platform/ports/index.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { clusterExchange, readLeaderClock, RejectionError } from '../redis-transfer/index.js';
-import { compareNames, KeyTally } from './compare.js';
-import { compareValues } from './compare-values.js';
-import { predictPause, type PauseCause } from './exchange-pause.js';
-import { rejectChanged, type ImportData } from './import-data.js';
-import { compareLibraries } from './libraries.js';
-import { ReplacementClient, type Replacement } from './replacement-client.js';
+import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { Scheduler } from '../../io/platform/ports/index.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
+import { clusterExchange, readLeaderClock, RejectionError } from '../redis-transfer/index.ts';
+import { compareNames, KeyTally } from './compare.ts';
+import { compareValues } from './compare-values.ts';
+import { predictPause, type PauseCause } from './exchange-pause.ts';
+import { rejectChanged, type ImportData } from './import-data.ts';
+import { compareLibraries } from './libraries.ts';
+import { ReplacementClient, type Replacement } from './replacement-client.ts';
 
 type Change = 'add' | 'replace' | 'remove';
 

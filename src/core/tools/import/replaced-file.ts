@@ -6,32 +6,32 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { bytesOfText } from '../../base/codec/byte-string.js';
-import { ByteWriter } from '../../base/codec/byte-writer.js';
-import { OmnikvError } from '../../base/errors.js';
-import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
+import { bytesOfText } from '../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
 import {
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
   SAVED_NOTES_DATABASE,
-} from '../../logic/kv/model/format-constants.js';
-import { ownEffects, type Command } from '../../logic/kv/operations/command.js';
-import { writeEffect } from '../../logic/kv/redis/effect-codec.js';
-import { bytesOfValue } from '../../logic/kv/redis/native-keys.js';
-import { RedisData } from '../../logic/kv/redis/redis-data.js';
-import { belongsToReplacement, keptNoteOf, stagingOf } from '../../logic/kv/redis/replacement.js';
-import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.js';
-import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.js';
-import { openBackup, type OpenBackup } from '../backup/open-backup.js';
-import { readOpenSnapshot } from '../backup/read-snapshot.js';
-import { rowsOf } from '../backup/sort-records.js';
-import type { StatePart, StateSource } from '../backup/state-source.js';
-import { keyCountOf } from '../backup/take-backup.js';
-import type { EncryptionKey } from '../object-store/index.js';
-import { OWNERS_NOTE } from '../../logic/kv/redis/libraries.js';
-import type { ImportData } from './import-data.js';
-import { parsePlan } from './replacement-client.js';
-import { narrow } from './selection.js';
+} from '../../logic/kv/model/format-constants.ts';
+import { ownEffects, type Command } from '../../logic/kv/operations/command.ts';
+import { writeEffect } from '../../logic/kv/redis/effect-codec.ts';
+import { bytesOfValue } from '../../logic/kv/redis/native-keys.ts';
+import { RedisData } from '../../logic/kv/redis/redis-data.ts';
+import { belongsToReplacement, keptNoteOf, stagingOf } from '../../logic/kv/redis/replacement.ts';
+import { loadRedisPart } from '../../logic/kv/redis/snapshot-parts.ts';
+import { SnapshotEncoder } from '../../logic/wire/snapshot-codec.ts';
+import { openBackup, type OpenBackup } from '../backup/open-backup.ts';
+import { readOpenSnapshot } from '../backup/read-snapshot.ts';
+import { rowsOf } from '../backup/sort-records.ts';
+import type { StatePart, StateSource } from '../backup/state-source.ts';
+import { keyCountOf } from '../backup/take-backup.ts';
+import type { EncryptionKey } from '../object-store/index.ts';
+import { OWNERS_NOTE } from '../../logic/kv/redis/libraries.ts';
+import type { ImportData } from './import-data.ts';
+import { parsePlan } from './replacement-client.ts';
+import { narrow } from './selection.ts';
 
 interface ReplacedKeys {
   readonly keyCount: number;

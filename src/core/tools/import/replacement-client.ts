@@ -3,20 +3,20 @@
 import { randomBytes } from 'node:crypto';
 
 import * as z from 'zod/mini';
-import { assertRule } from '../../base/assert.js';
+import { assertRule } from '../../base/assert.ts';
 import {
   DEFAULT_SNAPSHOT_TIMEOUT_MS,
   STAGING_RENEWAL_MS,
   STAGING_TAKEOVER_MS,
-} from '../../base/limits.js';
-import { realScheduler } from '../../io/platform/node/real-time.js';
-import type { Scheduler, Timer } from '../../io/platform/ports/index.js';
-import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.js';
-import { keptNoteOf, KINDS_NOTE, type Phase } from '../../logic/kv/redis/replacement.js';
-import type { HiddenCommand, Words } from '../../logic/redis-commands/batch/hidden-command.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import { persistentClient, type Client, type SendOptions } from '../../runtime/client/index.js';
+} from '../../base/limits.ts';
+import { realScheduler } from '../../io/platform/node/real-time.ts';
+import type { Scheduler, Timer } from '../../io/platform/ports/index.ts';
+import { bytesOfValue, valueOfBytes } from '../../logic/kv/redis/native-keys.ts';
+import { keptNoteOf, KINDS_NOTE, type Phase } from '../../logic/kv/redis/replacement.ts';
+import type { HiddenCommand, Words } from '../../logic/redis-commands/batch/hidden-command.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import { persistentClient, type Client, type SendOptions } from '../../runtime/client/index.ts';
 import {
   accepted,
   clusterExchange,
@@ -24,16 +24,16 @@ import {
   unitOf,
   type KeyPlace,
   type NativeKey,
-} from '../redis-transfer/index.js';
+} from '../redis-transfer/index.ts';
 import {
   endsKey,
   placeOf,
   type ImportData,
   type ImportItem,
   type ImportScope,
-} from './import-data.js';
-import { KeyWriter } from './key-writer.js';
-import { storeLibraries } from './libraries.js';
+} from './import-data.ts';
+import { KeyWriter } from './key-writer.ts';
+import { storeLibraries } from './libraries.ts';
 
 const PLAN = z.object({
   /** A digest of the command's source and flags, by which a repeat recognises its own work. */

@@ -1,8 +1,8 @@
 /** Narrows a source to the keys that `import --replace` may change. */
 
-import type { Selection } from '../../logic/kv/redis/replacement.js';
-import type { KeyPlace } from '../redis-transfer/index.js';
-import { placeOf, type ImportData } from './import-data.js';
+import type { Selection } from '../../logic/kv/redis/replacement.ts';
+import type { KeyPlace } from '../redis-transfer/index.ts';
+import { placeOf, type ImportData } from './import-data.ts';
 
 export interface Narrowing extends Selection {
   /** Further keys that must stay as they are. */

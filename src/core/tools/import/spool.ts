@@ -1,8 +1,8 @@
 import { deserialize, serialize } from 'node:v8';
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { TemporaryFile } from '../files/index.js';
-import type { KeyPlace } from '../redis-transfer/index.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { TemporaryFile } from '../files/index.ts';
+import type { KeyPlace } from '../redis-transfer/index.ts';
 
 const RUN_BYTES = 256 * 1_024;
 const MEMORY_BYTES = 24 * 1_024 * 1_024;

@@ -2,28 +2,28 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { fastViewOf } from '../../base/codec/byte-string.js';
+import { fastViewOf } from '../../base/codec/byte-string.ts';
 import {
   isDue,
   NO_EXPIRY,
   timeLeftMs,
   unixDeadlineOf,
   type Lifetime,
-} from '../../logic/kv/model/expiry.js';
-import { REDIS_DATABASES, SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.js';
-import { SmallKeyReader } from '../../logic/kv/redis/packed-keys.js';
-import { RedisData } from '../../logic/kv/redis/redis-data.js';
-import { loadRedisPart, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.js';
-import { MAX_SLOT_VALUE_BYTES } from '../../logic/kv/table/row-values.js';
-import { ageingOf, FieldCounts, NO_AGEING } from '../backup/ageing.js';
-import { SnapshotPieces } from '../backup/redis-pieces.js';
-import { rowsOf } from '../backup/sort-records.js';
-import type { StateSource } from '../backup/state-source.js';
-import { ALL_DATABASES, type ImportSource } from '../redis-transfer/index.js';
-import type { Times } from '../redis-transfer/key-piece.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import { librariesIn } from '../backup/libraries.js';
-import type { ImportItem } from './import-data.js';
+} from '../../logic/kv/model/expiry.ts';
+import { REDIS_DATABASES, SAVED_NOTES_DATABASE } from '../../logic/kv/model/format-constants.ts';
+import { SmallKeyReader } from '../../logic/kv/redis/packed-keys.ts';
+import { RedisData } from '../../logic/kv/redis/redis-data.ts';
+import { loadRedisPart, type RedisKeysPart } from '../../logic/kv/redis/snapshot-parts.ts';
+import { MAX_SLOT_VALUE_BYTES } from '../../logic/kv/table/row-values.ts';
+import { ageingOf, FieldCounts, NO_AGEING } from '../backup/ageing.ts';
+import { SnapshotPieces } from '../backup/redis-pieces.ts';
+import { rowsOf } from '../backup/sort-records.ts';
+import type { StateSource } from '../backup/state-source.ts';
+import { ALL_DATABASES, type ImportSource } from '../redis-transfer/index.ts';
+import type { Times } from '../redis-transfer/key-piece.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import { librariesIn } from '../backup/libraries.ts';
+import type { ImportItem } from './import-data.ts';
 
 type Run = (ImportItem | OwnedLibrary)[];
 

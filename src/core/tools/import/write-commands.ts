@@ -1,9 +1,9 @@
 /** Turns a piece of a key into the Redis commands that write it. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { MAX_FIELD_UNIX_MS } from '../../logic/kv/model/format-constants.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_FIELD_UNIX_MS } from '../../logic/kv/model/format-constants.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
 import {
   bytesIn,
   rankOfId,
@@ -15,8 +15,8 @@ import {
   type Pair,
   type StreamItem,
   type Times,
-} from '../redis-transfer/key-piece.js';
-import { leavesOf } from './packed-key.js';
+} from '../redis-transfer/key-piece.ts';
+import { leavesOf } from './packed-key.ts';
 
 export interface WriteMode {
   /** Leaves the keys alone that the cluster has. */

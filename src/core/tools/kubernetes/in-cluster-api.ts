@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import * as z from 'zod/mini';
 
-import type { KubernetesApi, Pod } from './update-pods.js';
+import type { KubernetesApi, Pod } from './update-pods.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TEMPLATE_ANNOTATION = 'omnikv/template';

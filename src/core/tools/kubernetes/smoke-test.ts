@@ -15,15 +15,15 @@ import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 
-import { EXIT, reasonOf } from '../../base/errors.js';
-import { readCredentials } from '../../io/certificates/credentials.js';
-import { DEFAULT_REDIS_PORT } from '../../io/config/redis-config.js';
-import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../io/founding/index.js';
-import { enrol } from '../../management/cluster/enrol.js';
-import { connectToCluster, locateCluster } from '../../management/cluster/index.js';
-import { KvHandle } from '../../runtime/client/kv/kv-handle.js';
-import { inClusterApi } from './in-cluster-api.js';
-import { findOutdated } from './update-pods.js';
+import { EXIT, reasonOf } from '../../base/errors.ts';
+import { readCredentials } from '../../io/certificates/credentials.ts';
+import { DEFAULT_REDIS_PORT } from '../../io/config/redis-config.ts';
+import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../io/founding/index.ts';
+import { enrol } from '../../management/cluster/enrol.ts';
+import { connectToCluster, locateCluster } from '../../management/cluster/index.ts';
+import { KvHandle } from '../../runtime/client/kv/kv-handle.ts';
+import { inClusterApi } from './in-cluster-api.ts';
+import { findOutdated } from './update-pods.ts';
 
 const TIMEOUT_MS = 90_000;
 

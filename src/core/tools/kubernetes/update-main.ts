@@ -4,10 +4,10 @@
  * node update-pods.js NAMESPACE STATEFULSET TEMPLATE TIMEOUT_SECONDS
  */
 
-import { EXIT } from '../../base/errors.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import { inClusterApi } from './in-cluster-api.js';
-import { updatePods } from './update-pods.js';
+import { EXIT } from '../../base/errors.ts';
+import { nowMs, sleep } from '../../io/platform/node/real-time.ts';
+import { inClusterApi } from './in-cluster-api.ts';
+import { updatePods } from './update-pods.ts';
 
 /** The Job's failure policy names this status, and starts the program again after any other. */
 const GAVE_UP = 3;

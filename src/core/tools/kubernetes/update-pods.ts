@@ -6,8 +6,8 @@
  * a pod may fail between the report and the eviction.
  */
 
-import { reasonOf } from '../../base/errors.js';
-import { formatDuration } from '../../base/text.js';
+import { reasonOf } from '../../base/errors.ts';
+import { formatDuration } from '../../base/text.ts';
 
 export interface StatefulSet {
   readonly replicas: number;

@@ -6,15 +6,15 @@
  * registering sessions are not measured. If that call fails, its error is still counted.
  */
 
-import type { ClientPorts } from '../../runtime/client/index.js';
-import { UnknownOutcomeError, type OmnikvError } from '../../base/errors.js';
-import { LatencyRecorder } from './latency-recorder.js';
+import type { ClientPorts } from '../../runtime/client/index.ts';
+import { UnknownOutcomeError, type OmnikvError } from '../../base/errors.ts';
+import { LatencyRecorder } from './latency-recorder.ts';
 import {
   RecordedWorkload,
   type RecordedLoadClient,
   type RecordedWorkloadOptions,
-} from './recorded-workload.js';
-import { isCallFailure, Workload, type LoadClient, type WorkloadOptions } from './workload.js';
+} from './recorded-workload.ts';
+import { isCallFailure, Workload, type LoadClient, type WorkloadOptions } from './workload.ts';
 
 /** The pause after an error, which keeps an unavailable cluster from being flooded with calls. */
 const PAUSE_AFTER_ERROR_MS = 10;

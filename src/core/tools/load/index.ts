@@ -5,5 +5,5 @@ export {
   runRecordedLoop,
   type ClosedLoopOptions,
   type LoadReport,
-} from './closed-loop.js';
-export type { LoadClient, LoadOperation } from './workload.js';
+} from './closed-loop.ts';
+export type { LoadClient, LoadOperation } from './workload.ts';

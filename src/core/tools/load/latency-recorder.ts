@@ -6,7 +6,7 @@
  * rounded to a microsecond and capped at about 36 minutes.
  */
 
-import { assert } from '../../base/assert.js';
+import { assert } from '../../base/assert.ts';
 
 const EXACT_COUNT = 128;
 const PER_OCTAVE = 64;

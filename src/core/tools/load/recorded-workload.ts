@@ -6,11 +6,11 @@
  * closed-loop.ts counts rejections and unknown outcomes. A failed condition is a normal response.
  */
 
-import type { Client, Value } from '../../runtime/client/index.js';
-import { unreachable } from '../../base/assert.js';
-import { hexOf } from '../../base/bytes.js';
-import type { Random } from '../../io/platform/ports/index.js';
-import { increment, isCallFailure, type LoadOperation } from './workload.js';
+import type { Client, Value } from '../../runtime/client/index.ts';
+import { unreachable } from '../../base/assert.ts';
+import { hexOf } from '../../base/bytes.ts';
+import type { Random } from '../../io/platform/ports/index.ts';
+import { increment, isCallFailure, type LoadOperation } from './workload.ts';
 
 export interface RecordedWorkloadOptions {
   /** `mixed` uses put, get, incr, cas and delete. The other modes mix reads with one write type. */

@@ -5,10 +5,10 @@
  * from an earlier load do not make every incr fail. The source of randomness is injected.
  */
 
-import { expectReply, type Client, type Value } from '../../runtime/client/index.js';
-import { unreachable } from '../../base/assert.js';
-import type { Random } from '../../io/platform/ports/index.js';
-import { OmnikvError } from '../../base/errors.js';
+import { expectReply, type Client, type Value } from '../../runtime/client/index.ts';
+import { unreachable } from '../../base/assert.ts';
+import type { Random } from '../../io/platform/ports/index.ts';
+import { OmnikvError } from '../../base/errors.ts';
 
 export type LoadOperation = 'put' | 'get' | 'incr' | 'mixed';
 type SingleOperation = Exclude<LoadOperation, 'mixed'>;

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 
-import { backoff } from '../../base/backoff.js';
-import { MIN_LINK_BYTES_PER_SECOND } from '../../base/limits.js';
-import { nodeRandom } from '../../io/platform/node/node-random.js';
-import { StoreError } from './store.js';
+import { backoff } from '../../base/backoff.ts';
+import { MIN_LINK_BYTES_PER_SECOND } from '../../base/limits.ts';
+import { nodeRandom } from '../../io/platform/node/node-random.ts';
+import { StoreError } from './store.ts';
 import {
   explain,
   isTransient,
@@ -15,10 +15,10 @@ import {
   statusOf,
   type Attempt,
   type BucketSettings,
-} from './bucket-failures.js';
-import { credentialsProvider, secretsOf } from './bucket-credentials.js';
-import { networkOptions } from './bucket-network.js';
-import { proxyFor } from './proxy-choice.js';
+} from './bucket-failures.ts';
+import { credentialsProvider, secretsOf } from './bucket-credentials.ts';
+import { networkOptions } from './bucket-network.ts';
+import { proxyFor } from './proxy-choice.ts';
 
 export interface BucketOptions {
   /** How long a failing request is repeated. */

@@ -6,10 +6,10 @@
 import { defaultProvider } from '@aws-sdk/credential-provider-node';
 import { externalDataInterceptor } from '@smithy/core/config';
 
-import { formatDuration, printable } from '../../base/text.js';
-import { execFile } from '../../io/platform/node/without-execa.js';
-import { withoutSecrets } from './bucket-failures.js';
-import type { networkOptions } from './bucket-network.js';
+import { formatDuration, printable } from '../../base/text.ts';
+import { execFile } from '../../io/platform/node/without-execa.ts';
+import { withoutSecrets } from './bucket-failures.ts';
+import type { networkOptions } from './bucket-network.ts';
 
 /** The program may wait for a person to confirm a login. */
 const PROCESS_TIMEOUT_MS = 60_000;

@@ -1,8 +1,8 @@
 /** Classifies the errors of AWS's client, and names the setting that the user has to correct. */
 
-import { saysWrongRegion } from '../../base/error-texts.js';
-import { printable } from '../../base/text.js';
-import { StoreError, type StoreFailure } from './store.js';
+import { saysWrongRegion } from '../../base/error-texts.ts';
+import { printable } from '../../base/text.ts';
+import { StoreError, type StoreFailure } from './store.ts';
 
 export interface BucketSettings {
   readonly bucket: string;

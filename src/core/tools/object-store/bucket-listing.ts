@@ -2,9 +2,9 @@
 
 import { ListObjectsCommand, ListObjectsV2Command, type _Object } from '@aws-sdk/client-s3';
 
-import type { Call, Connection } from './bucket-connection.js';
-import { isNotImplemented } from './bucket-failures.js';
-import { StoreError } from './store.js';
+import type { Call, Connection } from './bucket-connection.ts';
+import { isNotImplemented } from './bucket-failures.ts';
+import { StoreError } from './store.ts';
 
 /** Pages can be empty if they cover only deleted versions, but not without end. */
 const MAX_EMPTY_PAGES = 1_000;

@@ -19,9 +19,9 @@ import debug from 'debug';
 import { HttpProxyAgent } from 'http-proxy-agent';
 import { HttpsProxyAgent } from 'https-proxy-agent';
 
-import { reasonOf } from '../../base/errors.js';
-import { hasProxy, proxyFor } from './proxy-choice.js';
-import { StoreError } from './store.js';
+import { reasonOf } from '../../base/errors.ts';
+import { hasProxy, proxyFor } from './proxy-choice.ts';
+import { StoreError } from './store.ts';
 
 const TIMEOUTS = { connectionTimeout: 10_000, socketTimeout: 30_000 };
 

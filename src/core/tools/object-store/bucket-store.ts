@@ -9,8 +9,8 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 
-import { formatBucketUrl, type BucketPath } from './bucket-url.js';
-import { chunksOf, failureOf, listAll, StoreError } from './store.js';
+import { formatBucketUrl, type BucketPath } from './bucket-url.ts';
+import { chunksOf, failureOf, listAll, StoreError } from './store.ts';
 import type {
   Chunks,
   Content,
@@ -19,14 +19,14 @@ import type {
   ScanOptions,
   StoreCallOptions,
   StoredObject,
-} from './store.js';
-import { Connection, type BucketOptions } from './bucket-connection.js';
-import { isTransient, statusOf } from './bucket-failures.js';
-import { detached, Lister } from './bucket-listing.js';
-import { Upload, type Target } from './bucket-upload.js';
+} from './store.ts';
+import { Connection, type BucketOptions } from './bucket-connection.ts';
+import { isTransient, statusOf } from './bucket-failures.ts';
+import { detached, Lister } from './bucket-listing.ts';
+import { Upload, type Target } from './bucket-upload.ts';
 
 // This is the only entry to the S3 client, so that the build puts all of it into one file.
-export { configuredEndpoint } from './bucket-connection.js';
+export { configuredEndpoint } from './bucket-connection.ts';
 
 /** Objects of GLACIER_IR and of the classes for infrequent access can be read at once. */
 const COLD_CLASSES: ReadonlySet<string | undefined> = new Set(['GLACIER', 'DEEP_ARCHIVE']);

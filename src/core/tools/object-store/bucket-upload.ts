@@ -13,10 +13,10 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 
-import { alreadyExists, type Chunks, type PutOptions } from './store.js';
-import type { Call, Connection } from './bucket-connection.js';
-import { isNotImplemented, statusOf } from './bucket-failures.js';
-import { serverEncryption } from './server-encryption.js';
+import { alreadyExists, type Chunks, type PutOptions } from './store.ts';
+import type { Call, Connection } from './bucket-connection.ts';
+import { isNotImplemented, statusOf } from './bucket-failures.ts';
+import { serverEncryption } from './server-encryption.ts';
 
 /** Some providers need parts of equal size. S3 allows 10,000 of them, which is 78 GiB. */
 const PART_BYTES = 8 * 2 ** 20;

@@ -1,4 +1,4 @@
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError } from '../../base/errors.ts';
 
 export interface BucketPath {
   readonly bucket: string;

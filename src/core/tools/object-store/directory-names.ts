@@ -6,7 +6,7 @@
 import { opendir, readdir } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 
-import { codeOf } from '../../base/errors.js';
+import { codeOf } from '../../base/errors.ts';
 
 const NAMES_PER_READ = 256;
 const SLAB_BYTES = 65_536;

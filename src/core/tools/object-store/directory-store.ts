@@ -9,11 +9,11 @@ import { link, mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
-import { adviceOf, codeOf, isError } from '../../base/errors.js';
-import { systemError } from '../../base/system-error.js';
-import { syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.js';
-import { namesIn } from './directory-names.js';
-import { alreadyExists, chunksOf, listAll, StoreError } from './store.js';
+import { adviceOf, codeOf, isError } from '../../base/errors.ts';
+import { systemError } from '../../base/system-error.ts';
+import { syncDirectoryIfPossible, writeSyncedFile } from '../files/synced-file.ts';
+import { namesIn } from './directory-names.ts';
+import { alreadyExists, chunksOf, listAll, StoreError } from './store.ts';
 import type {
   Chunks,
   Content,
@@ -23,7 +23,7 @@ import type {
   StoreCallOptions,
   StoredObject,
   StoreFailure,
-} from './store.js';
+} from './store.ts';
 
 const PARTIAL_FILE = /^\.partial-[0-9a-f]{16}-\d+$/;
 /** A partial file that has not grown for this long belongs to a writer that died. */

@@ -1,10 +1,10 @@
 /** Encrypts and decrypts streams in the age format, and tells a wrong key from damage. */
 
-import { saysWrongKey } from '../../base/error-texts.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { startsWith } from '../files/input.js';
-import type { EncryptionKey, ReadingKey } from './key-file.js';
-import { chunksOf, type Chunks, type ObjectStore } from './store.js';
+import { saysWrongKey } from '../../base/error-texts.ts';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { startsWith } from '../files/input.ts';
+import type { EncryptionKey, ReadingKey } from './key-file.ts';
+import { chunksOf, type Chunks, type ObjectStore } from './store.ts';
 
 const AGE_MAGIC = Buffer.from('age-encryption.org/v1\n');
 const HEADER_END = '\n--- ';

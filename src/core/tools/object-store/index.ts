@@ -1,7 +1,7 @@
 /** Directories and S3 buckets behind one interface, and encryption with age. */
 
-export { isBucketUrl } from './bucket-url.js';
-export { readersOf, withKey } from './encryption.js';
+export { isBucketUrl } from './bucket-url.ts';
+export { readersOf, withKey } from './encryption.ts';
 export {
   createKeyFile,
   parseKey,
@@ -9,7 +9,7 @@ export {
   readKeyFiles,
   type EncryptionKey,
   type ReadingKey,
-} from './key-file.js';
+} from './key-file.ts';
 export {
   bucketEndpoint,
   checkNewFile,
@@ -20,6 +20,6 @@ export {
   requireKeyFor,
   resolveLocation,
   writeFileAt,
-} from './locations.js';
-export { serverEncryption, SSE_KINDS, SSE_VARIABLES } from './server-encryption.js';
-export { checkOverwrite, type FindObjection } from './overwrite.js';
+} from './locations.ts';
+export { serverEncryption, SSE_KINDS, SSE_VARIABLES } from './server-encryption.ts';
+export { checkOverwrite, type FindObjection } from './overwrite.ts';

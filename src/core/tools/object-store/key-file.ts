@@ -4,10 +4,10 @@ import { stat } from 'node:fs/promises';
 
 import type { Decrypter, Encrypter } from 'age-encryption';
 
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { decodeLeniently } from '../../base/text/decode.js';
-import { openRawInput, writeOutput } from '../files/index.js';
-import { chunksOf, type Chunks } from './store.js';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { decodeLeniently } from '../../base/text/decode.ts';
+import { openRawInput, writeOutput } from '../files/index.ts';
+import { chunksOf, type Chunks } from './store.ts';
 
 const MAX_KEY_FILE_BYTES = 65_536;
 const IDENTITY = /AGE-SECRET-KEY-(?:PQ-)?1/i;

@@ -5,17 +5,17 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
 
-import type { Advice } from '../../base/advice/index.js';
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
-import { workingDirectory } from '../../io/platform/surroundings.js';
-import { Input, nameOfInput, writeOutput } from '../files/index.js';
-import { checkNewPath, compressedFor, type WriteOutputOptions } from '../files/output.js';
-import { formatBucketUrl, isBucketUrl, parseBucketUrl, type BucketPath } from './bucket-url.js';
-import { DirectoryStore } from './directory-store.js';
-import { decrypted, encrypted } from './encryption.js';
-import type { EncryptionKey, ReadingKey } from './key-file.js';
-import type { BucketOptions } from './bucket-connection.js';
-import { alreadyExists, failureOf, readAll, type Chunks, type ObjectStore } from './store.js';
+import type { Advice } from '../../base/advice/index.ts';
+import { OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { workingDirectory } from '../../io/platform/surroundings.ts';
+import { Input, nameOfInput, writeOutput } from '../files/index.ts';
+import { checkNewPath, compressedFor, type WriteOutputOptions } from '../files/output.ts';
+import { formatBucketUrl, isBucketUrl, parseBucketUrl, type BucketPath } from './bucket-url.ts';
+import { DirectoryStore } from './directory-store.ts';
+import { decrypted, encrypted } from './encryption.ts';
+import type { EncryptionKey, ReadingKey } from './key-file.ts';
+import type { BucketOptions } from './bucket-connection.ts';
+import { alreadyExists, failureOf, readAll, type Chunks, type ObjectStore } from './store.ts';
 
 interface KeyOption<Key = EncryptionKey> {
   readonly key?: Key | undefined;
@@ -177,12 +177,12 @@ async function openParent(url: string) {
 }
 
 async function openBucket(place: BucketPath, options: BucketOptions = {}) {
-  const { BucketStore } = await import('./bucket-store.js');
+  const { BucketStore } = await import('./bucket-store.ts');
   return await BucketStore.open(place, options);
 }
 
 /** The endpoint to which a bucket's requests would go now, or undefined for that of AWS. */
 export async function bucketEndpoint(): Promise<string | undefined> {
-  const { configuredEndpoint } = await import('./bucket-store.js');
+  const { configuredEndpoint } = await import('./bucket-store.ts');
   return await configuredEndpoint();
 }

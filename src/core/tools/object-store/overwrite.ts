@@ -2,11 +2,11 @@
 
 import { lstatSync, statSync } from 'node:fs';
 
-import { attempt, errorIdOf, OmnikvError } from '../../base/errors.js';
-import { isStandardOutput, type Input } from '../files/index.js';
-import { isBucketUrl } from './bucket-url.js';
-import type { EncryptionKey } from './key-file.js';
-import { hasObjectAt, openInput } from './locations.js';
+import { attempt, errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { isStandardOutput, type Input } from '../files/index.ts';
+import { isBucketUrl } from './bucket-url.ts';
+import type { EncryptionKey } from './key-file.ts';
+import { hasObjectAt, openInput } from './locations.ts';
 
 /** Returns a clause such as "it is not a backup", or undefined if the file may be overwritten. */
 export type FindObjection = (input: Input) => Promise<string | undefined>;

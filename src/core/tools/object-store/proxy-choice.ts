@@ -3,7 +3,7 @@
 import { BlockList, isIP } from 'node:net';
 import { unescape as decodeLeniently } from 'node:querystring';
 
-import { StoreError } from './store.js';
+import { StoreError } from './store.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

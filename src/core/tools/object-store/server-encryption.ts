@@ -1,6 +1,6 @@
 /** The server-side encryption that each upload asks for, because a bucket's policy may demand it. */
 
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError } from '../../base/errors.ts';
 
 export const SSE_KINDS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
 export const SSE_VARIABLES = { kind: 'OMNIKV_S3_SSE', keyId: 'OMNIKV_S3_SSE_KMS_KEY_ID' } as const;

@@ -1,6 +1,6 @@
 /** The interface to a place that holds objects. This file does no I/O, so the simulator can use it. */
 
-import { OmnikvError, type AdvisedErrorOptions } from '../../base/errors.js';
+import { OmnikvError, type AdvisedErrorOptions } from '../../base/errors.ts';
 
 export type Chunks = AsyncIterable<Uint8Array>;
 

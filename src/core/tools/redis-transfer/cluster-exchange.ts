@@ -1,14 +1,14 @@
 /** Runs Redis commands at a cluster's leader, without a gateway. */
 
-import { answerOf } from '../../logic/redis-commands/batch/answers.js';
-import { Client } from '../../runtime/client/client.js';
-import type { SendOptions } from '../../runtime/client/index.js';
-import { LargeBatches, readWhole } from '../../runtime/client/large-batches.js';
-import { encodeBatch, ownUnit, type Unit } from '../../logic/redis-commands/batch/batch.js';
-import { decodeResults } from '../../logic/redis-commands/batch/results.js';
-import { FIRST_HASH_CURSOR } from '../../logic/redis-commands/execution/redis-overlay.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import type { Answer, Exchange } from './exchange.js';
+import { answerOf } from '../../logic/redis-commands/batch/answers.ts';
+import { Client } from '../../runtime/client/client.ts';
+import type { SendOptions } from '../../runtime/client/index.ts';
+import { LargeBatches, readWhole } from '../../runtime/client/large-batches.ts';
+import { encodeBatch, ownUnit, type Unit } from '../../logic/redis-commands/batch/batch.ts';
+import { decodeResults } from '../../logic/redis-commands/batch/results.ts';
+import { FIRST_HASH_CURSOR } from '../../logic/redis-commands/execution/redis-overlay.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import type { Answer, Exchange } from './exchange.ts';
 
 type Sender = Pick<Client, 'send'>;
 

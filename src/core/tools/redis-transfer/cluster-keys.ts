@@ -1,10 +1,10 @@
 /** Reads the keys of queues from a cluster, with ordinary commands that every release executes. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
-import type { MessageReader } from '../../logic/job-queues/index.js';
-import { DatabaseReader } from './database-reader.js';
-import { RejectionError, type Exchange } from './exchange.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.ts';
+import type { MessageReader } from '../../logic/job-queues/index.ts';
+import { DatabaseReader } from './database-reader.ts';
+import { RejectionError, type Exchange } from './exchange.ts';
 
 const LENGTH_COMMANDS = { list: 'LLEN', zset: 'ZCARD', stream: 'XLEN' } as const;
 const MAX_MEMBERS = 1_000;

@@ -6,16 +6,16 @@
 
 import { isIP } from 'node:net';
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import { REDIS_CLUSTER_SLOTS } from '../../logic/redis-commands/model/cluster-slots.js';
-import type { Answer, Exchange } from './exchange.js';
-import type { Finding, Writes } from './import-source.js';
-import type { WallClock } from './leader-clock.js';
-import { pairsOf } from './read-key.js';
-import type { RedisAddress } from './redis-address.js';
-import { RedisSource, writesBetween, type Overview } from './redis-source.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { formatEndpoint, tcpEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { REDIS_CLUSTER_SLOTS } from '../../logic/redis-commands/model/cluster-slots.ts';
+import type { Answer, Exchange } from './exchange.ts';
+import type { Finding, Writes } from './import-source.ts';
+import type { WallClock } from './leader-clock.ts';
+import { pairsOf } from './read-key.ts';
+import type { RedisAddress } from './redis-address.ts';
+import { RedisSource, writesBetween, type Overview } from './redis-source.ts';
 
 interface Connection {
   readonly exchange: Exchange;

@@ -3,11 +3,11 @@
  * trip, so code that reads one key step by step can run for many keys at once.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { MAX_LONG_TTL_MS } from '../../logic/kv/model/format-constants.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import { RejectionError, type Answer, type Exchange } from './exchange.js';
-import type { WallClock } from './leader-clock.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_LONG_TTL_MS } from '../../logic/kv/model/format-constants.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import { RejectionError, type Answer, type Exchange } from './exchange.ts';
+import type { WallClock } from './leader-clock.ts';
 
 export interface KeyFacts {
   readonly key: ByteString;

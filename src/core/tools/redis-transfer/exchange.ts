@@ -1,17 +1,17 @@
 /** How this module talks to a Redis server or to omnikv's leader. */
 
-import { textOfBytes } from '../../base/codec/byte-string.js';
-import { OmnikvError, type ErrorId } from '../../base/errors.js';
-import { RejectionError, type Answer } from '../../logic/redis-commands/batch/answers.js';
-import type { HiddenCommand } from '../../logic/redis-commands/batch/hidden-command.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
+import { textOfBytes } from '../../base/codec/byte-string.ts';
+import { OmnikvError, type ErrorId } from '../../base/errors.ts';
+import { RejectionError, type Answer } from '../../logic/redis-commands/batch/answers.ts';
+import type { HiddenCommand } from '../../logic/redis-commands/batch/hidden-command.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
 
 export {
   AnswerParser,
   parseAnswer,
   RejectionError,
   type Answer,
-} from '../../logic/redis-commands/batch/answers.js';
+} from '../../logic/redis-commands/batch/answers.ts';
 
 /** Runs commands that only read in one database, and returns their answers in order. */
 export type Exchange = (db: number, commands: readonly Arguments[]) => Promise<readonly Answer[]>;

@@ -1,10 +1,10 @@
 /** What `omnikv import` needs from a store: a running Redis, an RDB file, a backup or an archive. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import type { Value } from '../../logic/kv/model/value.js';
-import type { OwnedLibrary } from '../../logic/kv/redis/libraries.js';
-import type { KeyPiece, PackedKey } from './key-piece.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import type { Value } from '../../logic/kv/model/value.ts';
+import type { OwnedLibrary } from '../../logic/kv/redis/libraries.ts';
+import type { KeyPiece, PackedKey } from './key-piece.ts';
 
 export const ALL_DATABASES: readonly number[] = Array.from(
   { length: REDIS_DATABASES },

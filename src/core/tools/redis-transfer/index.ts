@@ -6,10 +6,10 @@ export {
   readAppliedIdx,
   runWrites,
   unitOf,
-} from './cluster-exchange.js';
-export { clusterKeys } from './cluster-keys.js';
-export { RedisClusterSource } from './cluster-source.js';
-export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.js';
+} from './cluster-exchange.ts';
+export { clusterKeys } from './cluster-keys.ts';
+export { RedisClusterSource } from './cluster-source.ts';
+export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.ts';
 export {
   accepted,
   errorOfRejection,
@@ -17,7 +17,7 @@ export {
   RejectionError,
   type Answer,
   type Exchange,
-} from './exchange.js';
+} from './exchange.ts';
 export {
   bytesIn,
   describeKey,
@@ -26,7 +26,7 @@ export {
   type KeyPlace,
   type KeyType,
   type PackedKey,
-} from './key-piece.js';
+} from './key-piece.ts';
 export {
   ALL_DATABASES,
   type Finding,
@@ -34,11 +34,11 @@ export {
   type NativeKey,
   type Unfinished,
   type Writes,
-} from './import-source.js';
-export { readLeaderClock, type WallClock } from './leader-clock.js';
-export { RdbSource } from './rdb-source.js';
-export { readKeys, withFieldTtls } from './read-database.js';
-export { pairsOf } from './read-key.js';
-export { isUrl, parseRedisUrl, socketAddress, type RedisAddress } from './redis-address.js';
-export { SourceConnection, type ConnectOptions } from './source-connection.js';
-export { MAX_SKEW_MS, RedisSource, writesBetween, type Overview } from './redis-source.js';
+} from './import-source.ts';
+export { readLeaderClock, type WallClock } from './leader-clock.ts';
+export { RdbSource } from './rdb-source.ts';
+export { readKeys, withFieldTtls } from './read-database.ts';
+export { pairsOf } from './read-key.ts';
+export { isUrl, parseRedisUrl, socketAddress, type RedisAddress } from './redis-address.ts';
+export { SourceConnection, type ConnectOptions } from './source-connection.ts';
+export { MAX_SKEW_MS, RedisSource, writesBetween, type Overview } from './redis-source.ts';

@@ -3,13 +3,13 @@
  * so no step has to hold it whole.
  */
 
-import { textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
+import { textOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
 import {
   MAX_LONG_TTL_MS,
   MAX_REDIS_KEY_BYTES,
   MAX_REDIS_VALUE_BYTES,
   MAX_STREAM_ENTRY_BYTES,
-} from '../../logic/kv/model/format-constants.js';
+} from '../../logic/kv/model/format-constants.ts';
 
 export interface KeyPlace {
   readonly db: number;

@@ -1,8 +1,8 @@
 /** The leader turns absolute deadlines into TTLs by its own clock, so a copy of keys must use that clock too. */
 
-import type { Client, SendOptions } from '../../runtime/client/index.js';
-import { clusterExchange } from './cluster-exchange.js';
-import { readTime, RejectionError } from './exchange.js';
+import type { Client, SendOptions } from '../../runtime/client/index.ts';
+import { clusterExchange } from './cluster-exchange.ts';
+import { readTime, RejectionError } from './exchange.ts';
 
 /** Returns a Unix time in whole milliseconds. */
 export type WallClock = () => number;

@@ -1,12 +1,12 @@
 /** Converts between the content of a piece and the edits that build a collection. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { Lifetime } from '../../logic/kv/model/expiry.js';
-import type { Edit } from '../../logic/kv/redis/model/effect.js';
-import { itemsOfEntry, packEntry } from '../../logic/kv/redis/stream/entry.js';
-import { formatId, idOf, type StreamId } from '../../logic/kv/redis/stream/id.js';
-import { typeOfEdit } from '../../logic/kv/redis/model/values.js';
-import type { Content, Field, StreamItem, Times } from './key-piece.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { Lifetime } from '../../logic/kv/model/expiry.ts';
+import type { Edit } from '../../logic/kv/redis/model/effect.ts';
+import { itemsOfEntry, packEntry } from '../../logic/kv/redis/stream/entry.ts';
+import { formatId, idOf, type StreamId } from '../../logic/kv/redis/stream/id.ts';
+import { typeOfEdit } from '../../logic/kv/redis/model/values.ts';
+import type { Content, Field, StreamItem, Times } from './key-piece.ts';
 
 export type TimesOf = (lifetime: Lifetime) => Times;
 

@@ -2,11 +2,11 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { readByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
-import { APPEND_ONLY_ADVICE, type SeekableFile } from '../files/index.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import type { Edit } from '../../logic/kv/redis/model/effect.js';
+import { readByteString } from '../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { APPEND_ONLY_ADVICE, type SeekableFile } from '../files/index.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import type { Edit } from '../../logic/kv/redis/model/effect.ts';
 import {
   FileReader,
   MalformedError,
@@ -15,13 +15,13 @@ import {
   verifyChecksum,
   type FileRecord,
   type KeyRecord,
-} from '../../logic/rdb/index.js';
-import { SHARED } from '../../logic/kv/redis/libraries.js';
-import { ALL_DATABASES, type Finding, type ImportSource } from './import-source.js';
-import { bytesIn, describeKey, limitDeadline, type KeyPiece } from './key-piece.js';
-import type { WallClock } from './leader-clock.js';
-import { contentOf } from './piece-edits.js';
-import { PAGE_BYTES } from './read-key.js';
+} from '../../logic/rdb/index.ts';
+import { SHARED } from '../../logic/kv/redis/libraries.ts';
+import { ALL_DATABASES, type Finding, type ImportSource } from './import-source.ts';
+import { bytesIn, describeKey, limitDeadline, type KeyPiece } from './key-piece.ts';
+import type { WallClock } from './leader-clock.ts';
+import { contentOf } from './piece-edits.ts';
+import { PAGE_BYTES } from './read-key.ts';
 
 /** Undefined stands for work without a result, after which the event loop may get a turn. */
 type Steps = Generator<Finding | undefined, void>;

@@ -1,17 +1,17 @@
 /** Reads all keys of one database of a running server, in bounded memory. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { DatabaseReader, KeyFacts } from './database-reader.js';
-import { RejectionError } from './exchange.js';
-import type { KeyFinding } from './import-source.js';
-import { bytesIn, exceededLimit, limitDeadline, type Field } from './key-piece.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { DatabaseReader, KeyFacts } from './database-reader.ts';
+import { RejectionError } from './exchange.ts';
+import type { KeyFinding } from './import-source.ts';
+import { bytesIn, exceededLimit, limitDeadline, type Field } from './key-piece.ts';
 import {
   contentOfAnswer,
   PAGE_BYTES,
   readKey,
   UncopyableError,
   wholeKeyCommand,
-} from './read-key.js';
+} from './read-key.ts';
 
 interface DescribedKeys {
   readonly keys: readonly KeyFacts[];

@@ -1,10 +1,10 @@
 /** Reads one Redis key of any size in pages, with commands that Redis 5 and omnikv both have. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import type { DatabaseReader, KeyFacts } from './database-reader.js';
-import type { Answer } from './exchange.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { MAX_REDIS_VALUE_BYTES } from '../../logic/kv/model/format-constants.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import type { DatabaseReader, KeyFacts } from './database-reader.ts';
+import type { Answer } from './exchange.ts';
 import {
   bytesIn,
   rankOfId,
@@ -13,7 +13,7 @@ import {
   type KeyType,
   type Pair,
   type StreamItem,
-} from './key-piece.js';
+} from './key-piece.ts';
 
 /** The key cannot be copied. The message is the reason. */
 export class UncopyableError extends Error {}

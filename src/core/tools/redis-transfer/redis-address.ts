@@ -1,6 +1,6 @@
 /** Parses the URL of a Redis server. No error repeats the URL, because it may hold a password. */
 
-import { OmnikvError } from '../../base/errors.js';
+import { OmnikvError } from '../../base/errors.ts';
 
 export interface RedisAddress {
   readonly host: string;

@@ -1,16 +1,16 @@
 /** A running Redis as the source of an import: what it holds, and what of that cannot be copied. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { OmnikvError } from '../../base/errors.js';
-import { formatDuration } from '../../base/text.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import { SHARED } from '../../logic/kv/redis/libraries.js';
-import { DatabaseReader } from './database-reader.js';
-import { RejectionError, type Exchange } from './exchange.js';
-import type { Finding, KeyFinding, Writes } from './import-source.js';
-import type { WallClock } from './leader-clock.js';
-import { readDatabase, withFieldTtls } from './read-database.js';
-import type { RedisAddress } from './redis-address.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import { formatDuration } from '../../base/text.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import { SHARED } from '../../logic/kv/redis/libraries.ts';
+import { DatabaseReader } from './database-reader.ts';
+import { RejectionError, type Exchange } from './exchange.ts';
+import type { Finding, KeyFinding, Writes } from './import-source.ts';
+import type { WallClock } from './leader-clock.ts';
+import { readDatabase, withFieldTtls } from './read-database.ts';
+import type { RedisAddress } from './redis-address.ts';
 
 export interface Overview {
   /** The databases to copy. */

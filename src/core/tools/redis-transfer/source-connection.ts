@@ -5,11 +5,11 @@
 
 import { connect, isIP, type Socket } from 'node:net';
 
-import { bytesOfText, writeByteString } from '../../base/codec/byte-string.js';
-import { codeOf, isError, OmnikvError, reasonOf } from '../../base/errors.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import { AnswerParser, RejectionError, type Answer, type Exchange } from './exchange.js';
-import type { RedisAddress } from './redis-address.js';
+import { bytesOfText, writeByteString } from '../../base/codec/byte-string.ts';
+import { codeOf, isError, OmnikvError, reasonOf } from '../../base/errors.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import { AnswerParser, RejectionError, type Answer, type Exchange } from './exchange.ts';
+import type { RedisAddress } from './redis-address.ts';
 
 export interface ConnectOptions {
   /** The certificates to trust in PEM, instead of the system's. */

@@ -1,12 +1,12 @@
 /** Asks the other survivors to agree to this rescue, and to no other (server/rescue-agreement.ts). */
 
-import { advice, again, elsewhere, omnikv } from '../../base/advice/index.js';
-import { errorIdOf, reasonOf } from '../../base/errors.js';
-import { readRescuerFile } from '../../io/config/rescuer-file.js';
-import type { RequestOf } from '../../logic/wire/requests.js';
-import { hostsOf, nodesWithHosts } from '../../management/admin/index.js';
-import type { Cluster, LocalCluster } from '../../management/cluster/index.js';
-import { notRescued, TAKE_OVER } from './refusals.js';
+import { advice, again, elsewhere, omnikv } from '../../base/advice/index.ts';
+import { errorIdOf, reasonOf } from '../../base/errors.ts';
+import { readRescuerFile } from '../../io/config/rescuer-file.ts';
+import type { RequestOf } from '../../logic/wire/requests.ts';
+import { hostsOf, nodesWithHosts } from '../../management/admin/index.ts';
+import type { Cluster, LocalCluster } from '../../management/cluster/index.ts';
+import { notRescued, TAKE_OVER } from './refusals.ts';
 
 const ATTEMPT_MS = 10_000;
 

@@ -2,20 +2,20 @@
 
 import { hostname } from 'node:os';
 
-import type { Advice } from '../../base/advice/index.js';
-import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { epochMs, nowMs } from '../../io/platform/node/real-time.js';
-import type { ArchiveLocation } from '../../logic/wire/node-status.js';
-import { historiesOf, isAfter, lossAtEnd, objectsOf } from '../archive/model/contents.js';
-import { pointersIn } from '../archive/model/names.js';
-import { isArchive, openCatalog } from '../archive/open-archive.js';
-import type { Catalog } from '../archive/read/catalog.js';
-import { runTask } from '../archive/real-store.js';
-import { requireAnswer } from '../files/index.js';
-import { isBucketUrl, openStore, type EncryptionKey } from '../object-store/index.js';
-import { listAll } from '../object-store/store.js';
-import { ARCHIVER_NOTICE_MS, type KnownArchive } from './archiver-reports.js';
-import type { ArchiveFacts } from './plan.js';
+import type { Advice } from '../../base/advice/index.ts';
+import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { epochMs, nowMs } from '../../io/platform/node/real-time.ts';
+import type { ArchiveLocation } from '../../logic/wire/node-status.ts';
+import { historiesOf, isAfter, lossAtEnd, objectsOf } from '../archive/model/contents.ts';
+import { pointersIn } from '../archive/model/names.ts';
+import { isArchive, openCatalog } from '../archive/open-archive.ts';
+import type { Catalog } from '../archive/read/catalog.ts';
+import { runTask } from '../archive/real-store.ts';
+import { requireAnswer } from '../files/index.ts';
+import { isBucketUrl, openStore, type EncryptionKey } from '../object-store/index.ts';
+import { listAll } from '../object-store/store.ts';
+import { ARCHIVER_NOTICE_MS, type KnownArchive } from './archiver-reports.ts';
+import type { ArchiveFacts } from './plan.ts';
 
 /** A source that may have later writes than the one that is used. */
 export interface UnreadableSource {

@@ -1,6 +1,6 @@
 /** `omnikv rescue`: finds out what a disaster has left, and goes on with the newest of it. */
 
-export { awaitLeader, crowdsOutNode, startHere } from './local-node.js';
+export { awaitLeader, crowdsOutNode, startHere } from './local-node.ts';
 export type {
   Operator,
   Proposal,
@@ -8,9 +8,9 @@ export type {
   RescueOutcome,
   Restored,
   Sources,
-} from './options.js';
-export { readRecord, removeRecord, type RescueRecord } from './record.js';
-export { failureOf, rehearseRescue, type Rehearsal } from './rehearsal.js';
-export { rescueEmpty } from './rescue-empty.js';
-export { SurvivorRescue } from './rescue-survivor.js';
-export { parseSecrets, type Secrets } from './secrets.js';
+} from './options.ts';
+export { readRecord, removeRecord, type RescueRecord } from './record.ts';
+export { failureOf, rehearseRescue, type Rehearsal } from './rehearsal.ts';
+export { rescueEmpty } from './rescue-empty.ts';
+export { SurvivorRescue } from './rescue-survivor.ts';
+export { parseSecrets, type Secrets } from './secrets.ts';

@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { totalmem } from 'node:os';
 
-import { advice, again, omnikv, stopNodes } from '../../base/advice/index.js';
-import { SHUTDOWN_GRACE_MS } from '../../base/limits.js';
-import { nowMs, sleep } from '../../io/platform/node/real-time.js';
-import { isDirectoryHeld } from '../../io/platform/held-directory.js';
-import { collectStatus } from '../../management/admin/index.js';
+import { advice, again, omnikv, stopNodes } from '../../base/advice/index.ts';
+import { SHUTDOWN_GRACE_MS } from '../../base/limits.ts';
+import { nowMs, sleep } from '../../io/platform/node/real-time.ts';
+import { isDirectoryHeld } from '../../io/platform/held-directory.ts';
+import { collectStatus } from '../../management/admin/index.ts';
 import {
   findCluster,
   isGatewayConfigured,
@@ -16,10 +16,10 @@ import {
   startNodes,
   supervisedAudienceOf,
   type Cluster,
-} from '../../management/cluster/index.js';
-import { inspectNodes, isLive } from '../../management/cluster/processes/node-process.js';
-import type { Restart } from './options.js';
-import { notRescued } from './refusals.js';
+} from '../../management/cluster/index.ts';
+import { inspectNodes, isLive } from '../../management/cluster/processes/node-process.ts';
+import type { Restart } from './options.ts';
+import { notRescued } from './refusals.ts';
 
 const POLL_MS = 100;
 /** A stopping gateway and a stopping node each have their grace period. */

@@ -1,16 +1,16 @@
 /** Finds out which members run, how far their logs reach, and how long the others have been silent. */
 
-import { parseTcpEndpoint } from '../../base/endpoint.js';
-import { errorIdOf, reasonOf } from '../../base/errors.js';
-import { nowMs, realScheduler } from '../../io/platform/node/real-time.js';
-import { probeAddress, type ProbeResult } from '../../io/transport/port/probe.js';
-import { logPositionOf, type ClusterStatus, type NodeView } from '../../management/admin/index.js';
-import { NodeContact } from '../../management/admin/nodes/node-contact.js';
-import { describeAnswers } from '../../management/admin/status/cluster-status.js';
-import { listIfThere } from '../../management/cluster/directory/cluster-files.js';
-import type { LocalCluster } from '../../management/cluster/index.js';
-import { readNode } from '../backup/node-source.js';
-import type { NodeFacts, Survey } from './plan.js';
+import { parseTcpEndpoint } from '../../base/endpoint.ts';
+import { errorIdOf, reasonOf } from '../../base/errors.ts';
+import { nowMs, realScheduler } from '../../io/platform/node/real-time.ts';
+import { probeAddress, type ProbeResult } from '../../io/transport/port/probe.ts';
+import { logPositionOf, type ClusterStatus, type NodeView } from '../../management/admin/index.ts';
+import { NodeContact } from '../../management/admin/nodes/node-contact.ts';
+import { describeAnswers } from '../../management/admin/status/cluster-status.ts';
+import { listIfThere } from '../../management/cluster/directory/cluster-files.ts';
+import type { LocalCluster } from '../../management/cluster/index.ts';
+import { readNode } from '../backup/node-source.ts';
+import type { NodeFacts, Survey } from './plan.ts';
 
 /** A dead host costs this much in each poll. A slower node that another one hears counts as busy. */
 export const PROBE_TIMEOUT_MS = 2_000;

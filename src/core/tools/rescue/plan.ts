@@ -4,8 +4,8 @@
  * return. This module is pure.
  */
 
-import { meetsEveryQuorum, type Membership } from '../../base/membership.js';
-import { newestSurvivor, type LogPosition } from '../../management/admin/index.js';
+import { meetsEveryQuorum, type Membership } from '../../base/membership.ts';
+import { newestSurvivor, type LogPosition } from '../../management/admin/index.ts';
 
 export type NodeFacts = { readonly pid: number; readonly isHere: boolean } & (
   | { readonly state: 'running'; readonly log: LogPosition }

@@ -5,14 +5,14 @@
 
 import * as z from 'zod/mini';
 
-import { parseJson } from '../../base/json.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
+import { parseJson } from '../../base/json.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
 import {
   readIfThere,
   removeIfThere,
   writeFileAtomically,
-} from '../../management/cluster/directory/cluster-files.js';
+} from '../../management/cluster/directory/cluster-files.ts';
 
 const TEXTS = z.readonly(z.array(z.string()));
 const END = z.object({

@@ -11,19 +11,19 @@ import {
   startNodes,
   stopNodes,
   type Advice,
-} from '../../base/advice/index.js';
-import { formatEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import type { Authority } from '../../io/certificates/index.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import { nodesWithHosts } from '../../management/admin/index.js';
-import { isForeignAuthority } from '../backup/kept-authority.js';
-import type { StateSource } from '../backup/state-source.js';
-import { isBucketUrl } from '../object-store/index.js';
-import type { UnreadableSource } from './archive-watch.js';
-import type { RescueOptions } from './options.js';
-import type { RescuePlan } from './plan.js';
+} from '../../base/advice/index.ts';
+import { formatEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import type { Authority } from '../../io/certificates/index.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import type { NetworkConfig } from '../../io/config/network-config.ts';
+import { nodesWithHosts } from '../../management/admin/index.ts';
+import { isForeignAuthority } from '../backup/kept-authority.ts';
+import type { StateSource } from '../backup/state-source.ts';
+import { isBucketUrl } from '../object-store/index.ts';
+import type { UnreadableSource } from './archive-watch.ts';
+import type { RescueOptions } from './options.ts';
+import type { RescuePlan } from './plan.ts';
 
 /** What a refusal needs in order to print its commands with real values. */
 export interface Situation {

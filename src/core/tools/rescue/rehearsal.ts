@@ -11,32 +11,32 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { advice, again, elsewhere, omnikv } from '../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../base/errors.js';
-import { DEFAULT_MAX_LAG_MS } from '../../base/limits.js';
-import { systemError } from '../../base/system-error.js';
-import { formatDuration } from '../../base/text.js';
-import { keyIdOf } from '../../io/certificates/index.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { epochMs, nowMs } from '../../io/platform/node/real-time.js';
-import { discardCluster } from '../../management/cluster/discard-cluster.js';
-import { stopIfAborted } from '../backup/ended.js';
-import { checkKeptAuthority } from '../backup/kept-authority.js';
-import { nodeSource } from '../backup/node-source.js';
-import { restoreCluster } from '../backup/restore-cluster.js';
-import { usersOf, type StateSource } from '../backup/state-source.js';
-import { keyCountOf } from '../backup/take-backup.js';
-import type { Sources } from './options.js';
-import { planRescue } from './plan.js';
-import { refusalOf, WITH_NEW_AUTHORITY, type Situation } from './refusals.js';
+import { advice, again, elsewhere, omnikv } from '../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../base/errors.ts';
+import { DEFAULT_MAX_LAG_MS } from '../../base/limits.ts';
+import { systemError } from '../../base/system-error.ts';
+import { formatDuration } from '../../base/text.ts';
+import { keyIdOf } from '../../io/certificates/index.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { epochMs, nowMs } from '../../io/platform/node/real-time.ts';
+import { discardCluster } from '../../management/cluster/discard-cluster.ts';
+import { stopIfAborted } from '../backup/ended.ts';
+import { checkKeptAuthority } from '../backup/kept-authority.ts';
+import { nodeSource } from '../backup/node-source.ts';
+import { restoreCluster } from '../backup/restore-cluster.ts';
+import { usersOf, type StateSource } from '../backup/state-source.ts';
+import { keyCountOf } from '../backup/take-backup.ts';
+import type { Sources } from './options.ts';
+import { planRescue } from './plan.ts';
+import { refusalOf, WITH_NEW_AUTHORITY, type Situation } from './refusals.ts';
 import {
   addressesIn,
   loadNewest,
   NO_MEMBERS,
   requireInputs,
   type EmptyRescueOptions,
-} from './rescue-empty.js';
-import type { RescueSources } from './sources.js';
+} from './rescue-empty.ts';
+import type { RescueSources } from './sources.ts';
 
 /** `retiring` is the old authority of an open rotation. `other` includes one that cannot be matched. */
 export type SavedAuthority = 'current' | 'retiring' | 'retired' | 'other' | 'new';

@@ -2,25 +2,25 @@
 
 import { existsSync } from 'node:fs';
 
-import { omnikv } from '../../base/advice/index.js';
-import type { Authority } from '../../io/certificates/index.js';
-import { readClusterConfig } from '../../io/config/cluster-config.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import type { NetworkConfig } from '../../io/config/network-config.js';
-import type { NodeConfig } from '../../io/config/node-config.js';
-import { placementOf } from '../../io/config/placement.js';
-import { renderNodeFile } from '../../io/config/templates.js';
-import { enrolmentOffer } from '../../io/founding/index.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { epochMs } from '../../io/platform/node/real-time.js';
-import { writeFileAtomically } from '../../management/cluster/directory/cluster-files.js';
-import { prefixesOf, type Grant } from '../../logic/kv/model/access.js';
-import type { RescueHold } from '../../management/cluster/index.js';
-import { restoreCluster } from '../backup/restore-cluster.js';
-import { grantsOf, usersOf, type StateSource } from '../backup/state-source.js';
-import type { Restart, Restored, Sources } from './options.js';
-import { writeRecord, type RescueRecord } from './record.js';
-import { notRescued, WITH_NEW_AUTHORITY } from './refusals.js';
+import { omnikv } from '../../base/advice/index.ts';
+import type { Authority } from '../../io/certificates/index.ts';
+import { readClusterConfig } from '../../io/config/cluster-config.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import type { NetworkConfig } from '../../io/config/network-config.ts';
+import type { NodeConfig } from '../../io/config/node-config.ts';
+import { placementOf } from '../../io/config/placement.ts';
+import { renderNodeFile } from '../../io/config/templates.ts';
+import { enrolmentOffer } from '../../io/founding/index.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { epochMs } from '../../io/platform/node/real-time.ts';
+import { writeFileAtomically } from '../../management/cluster/directory/cluster-files.ts';
+import { prefixesOf, type Grant } from '../../logic/kv/model/access.ts';
+import type { RescueHold } from '../../management/cluster/index.ts';
+import { restoreCluster } from '../backup/restore-cluster.ts';
+import { grantsOf, usersOf, type StateSource } from '../backup/state-source.ts';
+import type { Restart, Restored, Sources } from './options.ts';
+import { writeRecord, type RescueRecord } from './record.ts';
+import { notRescued, WITH_NEW_AUTHORITY } from './refusals.ts';
 
 export interface Replacement {
   readonly layout: ClusterLayout;

@@ -1,19 +1,19 @@
 /** `omnikv rescue` in a directory without a node, from a backup, an archive or copies of nodes. */
 
-import { again } from '../../base/advice/index.js';
-import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.js';
-import { OmnikvError } from '../../base/errors.js';
-import type { ClusterLayout } from '../../io/config/cluster-layout.js';
-import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.js';
-import { probeAddress } from '../../io/transport/port/probe.js';
-import { requireSwappable, RescueHold } from '../../management/cluster/index.js';
-import { stopIfAborted } from '../backup/ended.js';
-import type { StateSource } from '../backup/state-source.js';
-import { ArchiverReports } from './archiver-reports.js';
-import { restartOfEmpty } from './local-node.js';
-import { PROBE_TIMEOUT_MS } from './member-watch.js';
-import { namedSources, type RescueOptions, type Restored } from './options.js';
-import { planRescue } from './plan.js';
+import { again } from '../../base/advice/index.ts';
+import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import type { ClusterLayout } from '../../io/config/cluster-layout.ts';
+import { nowMs, realScheduler, sleep } from '../../io/platform/node/real-time.ts';
+import { probeAddress } from '../../io/transport/port/probe.ts';
+import { requireSwappable, RescueHold } from '../../management/cluster/index.ts';
+import { stopIfAborted } from '../backup/ended.ts';
+import type { StateSource } from '../backup/state-source.ts';
+import { ArchiverReports } from './archiver-reports.ts';
+import { restartOfEmpty } from './local-node.ts';
+import { PROBE_TIMEOUT_MS } from './member-watch.ts';
+import { namedSources, type RescueOptions, type Restored } from './options.ts';
+import { planRescue } from './plan.ts';
 import {
   nothingReadable,
   notRescued,
@@ -22,9 +22,9 @@ import {
   rescueOn,
   withNewAuthority,
   type Situation,
-} from './refusals.js';
-import { replaceNodes } from './replace-nodes.js';
-import { RescueSources } from './sources.js';
+} from './refusals.ts';
+import { replaceNodes } from './replace-nodes.ts';
+import { RescueSources } from './sources.ts';
 
 const POLL_MS = 1_000;
 /** Without a node, nothing is known about the members until a source has been read. */

@@ -3,10 +3,10 @@
  * which can be several files in a row, and stay in memory.
  */
 
-import { OmnikvError } from '../../base/errors.js';
-import { parseAuthority, type Authority } from '../../io/certificates/index.js';
-import { bucketVariablesIn } from '../../io/config/bucket-variables.js';
-import { parseKey, type EncryptionKey } from '../object-store/index.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { parseAuthority, type Authority } from '../../io/certificates/index.ts';
+import { bucketVariablesIn } from '../../io/config/bucket-variables.ts';
+import { parseKey, type EncryptionKey } from '../object-store/index.ts';
 
 export interface Secrets {
   readonly key?: EncryptionKey | undefined;

@@ -3,20 +3,20 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 
-import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.js';
-import { BACKUPS_FILE, readBackupsFile } from '../../io/config/backups-file.js';
-import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.js';
-import { snapshotFile } from '../../io/storage/index.js';
-import { explainCold } from '../archive/explain-cold.js';
-import { lossAtEnd } from '../archive/model/contents.js';
-import { numberOf } from '../archive/model/names.js';
-import type { Place } from '../archive/model/plan-restore.js';
-import { findNewestSource, type SourceEnd } from '../archive/newest-source.js';
-import { archiveSource, isArchive } from '../archive/open-archive.js';
-import type { Catalog } from '../archive/read/catalog.js';
-import { runTask } from '../archive/real-store.js';
-import { neededForLatest } from '../archive/write/upkeep.js';
-import { nextTurn } from '../backup/ended.js';
+import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
+import { BACKUPS_FILE, readBackupsFile } from '../../io/config/backups-file.ts';
+import { nodeFileSystem as fileSystem } from '../../io/platform/node/node-file-system.ts';
+import { snapshotFile } from '../../io/storage/index.ts';
+import { explainCold } from '../archive/explain-cold.ts';
+import { lossAtEnd } from '../archive/model/contents.ts';
+import { numberOf } from '../archive/model/names.ts';
+import type { Place } from '../archive/model/plan-restore.ts';
+import { findNewestSource, type SourceEnd } from '../archive/newest-source.ts';
+import { archiveSource, isArchive } from '../archive/open-archive.ts';
+import type { Catalog } from '../archive/read/catalog.ts';
+import { runTask } from '../archive/real-store.ts';
+import { neededForLatest } from '../archive/write/upkeep.ts';
+import { nextTurn } from '../backup/ended.ts';
 import {
   newestOf,
   readLogEnd,
@@ -24,22 +24,22 @@ import {
   readNodes,
   sourceOfNode,
   type StoppedNode,
-} from '../backup/node-source.js';
-import { readSnapshot } from '../backup/read-snapshot.js';
-import { backupSource, type StateSource } from '../backup/state-source.js';
-import { isArchiveLocation, isBucketUrl, type EncryptionKey } from '../object-store/index.js';
+} from '../backup/node-source.ts';
+import { readSnapshot } from '../backup/read-snapshot.ts';
+import { backupSource, type StateSource } from '../backup/state-source.ts';
+import { isArchiveLocation, isBucketUrl, type EncryptionKey } from '../object-store/index.ts';
 import {
   ArchiveWatch,
   isReachable,
   UNLOCATED,
   type ArchiveSelection,
   type UnreadableSource,
-} from './archive-watch.js';
-import type { ArchiverReports } from './archiver-reports.js';
-import type { RescueOptions, Sources } from './options.js';
-import type { ArchiveFacts } from './plan.js';
-import { besideBackup, notRescued } from './refusals.js';
-import { hasBucketVariables } from './secrets.js';
+} from './archive-watch.ts';
+import type { ArchiverReports } from './archiver-reports.ts';
+import type { RescueOptions, Sources } from './options.ts';
+import type { ArchiveFacts } from './plan.ts';
+import { besideBackup, notRescued } from './refusals.ts';
+import { hasBucketVariables } from './secrets.ts';
 
 export interface Choice {
   /** The nodes in their given order, and then the archive. Empty for a backup file. */

@@ -6,17 +6,17 @@
  * answered, and not with that key (invariant 65).
  */
 
-import { OUTAGE_MS, RENEWAL_GRACE_MS } from '../../base/limits.js';
-import type { OperationReply } from '../../logic/kv/operations/replies.js';
-import { encodeBatch, ownUnit } from '../../logic/redis-commands/batch/batch.js';
-import { decodeResults } from '../../logic/redis-commands/batch/results.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
-import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import { InvariantViolation, type InvariantNumber } from './invariants/invariant-violation.js';
-import type { LeaderProbe } from './leader-probe.js';
-import { healCluster } from './liveness.js';
-import type { World } from './world.js';
+import { OUTAGE_MS, RENEWAL_GRACE_MS } from '../../base/limits.ts';
+import type { OperationReply } from '../../logic/kv/operations/replies.ts';
+import { encodeBatch, ownUnit } from '../../logic/redis-commands/batch/batch.ts';
+import { decodeResults } from '../../logic/redis-commands/batch/results.ts';
+import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.ts';
+import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import { InvariantViolation, type InvariantNumber } from './invariants/invariant-violation.ts';
+import type { LeaderProbe } from './leader-probe.ts';
+import { healCluster } from './liveness.ts';
+import type { World } from './world.ts';
 
 const ELECTION_COUNT = 3;
 const LONG_TTL_MS = 3_600_000;

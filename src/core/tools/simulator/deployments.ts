@@ -7,11 +7,11 @@
  * failures.
  */
 
-import { errorIdOf } from '../../base/errors.js';
-import { OPERATOR_LEVEL } from '../../logic/kv/model/format-constants.js';
-import type { EventQueue } from './base/event-queue.js';
-import type { Prng } from './base/prng.js';
-import type { NewStateMachine, Workload } from './base/workload.js';
+import { errorIdOf } from '../../base/errors.ts';
+import { OPERATOR_LEVEL } from '../../logic/kv/model/format-constants.ts';
+import type { EventQueue } from './base/event-queue.ts';
+import type { Prng } from './base/prng.ts';
+import type { NewStateMachine, Workload } from './base/workload.ts';
 
 /** The random clients alone seldom have a command under way when a leader fails. */
 export const STEADY_CLIENT = { thinkUs: 10_000, deadlineMs: 1_000, callerCount: 4, maxSessions: 4 };

@@ -5,24 +5,24 @@
  * (Y52). A node with a sound and large disk also serves every entry that a recorded flush needs (Y50).
  */
 
-import { assert } from '../../base/assert.js';
-import { MAX_RECORDED_CHANGES } from '../../base/limits.js';
-import { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.js';
-import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
-import { NO_OBSERVER } from '../../logic/kv/state-observer.js';
-import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
+import { assert } from '../../base/assert.ts';
+import { MAX_RECORDED_CHANGES } from '../../base/limits.ts';
+import { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import { REDIS_DATABASES } from '../../logic/kv/model/format-constants.ts';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.ts';
+import { NO_OBSERVER } from '../../logic/kv/state-observer.ts';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.ts';
 import {
   omittedIdxOf,
   type KeptFlushes,
   type RecordedChange,
-} from '../../logic/wire/kept-flushes.js';
-import type { RequestOf } from '../../logic/wire/requests.js';
-import type { Prng } from './base/prng.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
-import { checkPage } from './log-follower.js';
-import type { SimulatedNode } from './node/simulated-node.js';
-import type { World } from './world.js';
+} from '../../logic/wire/kept-flushes.ts';
+import type { RequestOf } from '../../logic/wire/requests.ts';
+import type { Prng } from './base/prng.ts';
+import { InvariantViolation } from './invariants/invariant-violation.ts';
+import { checkPage } from './log-follower.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
+import type { World } from './world.ts';
 
 const POLL_US = 20_000;
 const DEADLINE_MS = 1_000;

@@ -1,11 +1,11 @@
 /** Sends single requests straight to the leader of a healed cluster, for the phases that check time. */
 
-import type { Operation } from '../../logic/kv/operations/index.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.js';
-import { isReplicaRequest } from '../../logic/wire/client-request-codec.js';
-import { MAX_CLOCK_DRIFT } from './base/plan.js';
-import { observeAnswer } from './invariants/observe-answers.js';
-import type { World } from './world.js';
+import type { Operation } from '../../logic/kv/operations/index.ts';
+import type { ClientRequestBody, ServerReplyBody } from '../../logic/wire/client-messages.ts';
+import { isReplicaRequest } from '../../logic/wire/client-request-codec.ts';
+import { MAX_CLOCK_DRIFT } from './base/plan.ts';
+import { observeAnswer } from './invariants/observe-answers.ts';
+import type { World } from './world.ts';
 
 export const ANSWER_MS = 20_000;
 const ATTEMPT_MS = 3_000;

@@ -8,17 +8,17 @@
  * connections and logs. Otherwise the run fails as it would for a broken invariant.
  */
 
-import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../../base/limits.js';
-import { differenceOf } from '../../base/membership.js';
-import { MAX_KEY_COUNT, type ClientPlan } from './clients/client-plan.js';
-import { ACCOUNTS, COORDINATION_KEYS } from './clients/coordination-mix.js';
-import { keyName } from './clients/operation-mix.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
-import { checkOverdue, mayBeInGrace } from './invariants/leases.js';
-import type { CutLink } from './network/partitions.js';
-import type { RunPlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import type { World } from './world.js';
+import { HANDSHAKE_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS } from '../../base/limits.ts';
+import { differenceOf } from '../../base/membership.ts';
+import { MAX_KEY_COUNT, type ClientPlan } from './clients/client-plan.ts';
+import { ACCOUNTS, COORDINATION_KEYS } from './clients/coordination-mix.ts';
+import { keyName } from './clients/operation-mix.ts';
+import { InvariantViolation } from './invariants/invariant-violation.ts';
+import { checkOverdue, mayBeInGrace } from './invariants/leases.ts';
+import type { CutLink } from './network/partitions.ts';
+import type { RunPlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import type { World } from './world.ts';
 
 /** One timeout for the round that the cut interrupted, and four for the partition pattern. */
 const ELECTION_TIMEOUTS = 5;

@@ -6,13 +6,13 @@
  * Every node also serves the compacted entries that it has to keep, and never an undecided one (Y2, D45).
  */
 
-import type { ServerReplyBody } from '../../logic/wire/client-messages.js';
-import { unpackEntries } from '../../logic/wire/packed-entries.js';
-import type { Prng } from './base/prng.js';
-import { areBytesEqual } from './invariants/entry-bytes.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
-import type { SimulatedNode } from './node/simulated-node.js';
-import type { World } from './world.js';
+import type { ServerReplyBody } from '../../logic/wire/client-messages.ts';
+import { unpackEntries } from '../../logic/wire/packed-entries.ts';
+import type { Prng } from './base/prng.ts';
+import { areBytesEqual } from './invariants/entry-bytes.ts';
+import { InvariantViolation } from './invariants/invariant-violation.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
+import type { World } from './world.ts';
 
 const POLL_US = 20_000;
 const DEADLINE_MS = 1_000;

@@ -3,15 +3,15 @@
  * situations the runs have reached.
  */
 
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
-import type { ConfigurationHistory } from './invariants/configuration-history.js';
-import type { CrashSummary } from './disk/crash.js';
-import type { DiskEvent } from './disk/faults.js';
-import type { SideMessage, ServerReplyBody } from '../../logic/wire/index.js';
-import type { NetworkEvent } from './network/frame-fate.js';
-import type { LinkWeather } from './network/path.js';
-import type { NamedSnapshot } from './invariants/observed-storage.js';
-import type { Mark, MarkCounter } from './base/marks.js';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
+import type { ConfigurationHistory } from './invariants/configuration-history.ts';
+import type { CrashSummary } from './disk/crash.ts';
+import type { DiskEvent } from './disk/faults.ts';
+import type { SideMessage, ServerReplyBody } from '../../logic/wire/index.ts';
+import type { NetworkEvent } from './network/frame-fate.ts';
+import type { LinkWeather } from './network/path.ts';
+import type { NamedSnapshot } from './invariants/observed-storage.ts';
+import type { Mark, MarkCounter } from './base/marks.ts';
 
 export const OF_MESSAGES: Partial<Record<Message<unknown>['body']['kind'], Mark>> = {
   notAccepted: 'prepare refused',

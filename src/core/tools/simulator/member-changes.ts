@@ -6,9 +6,9 @@
  * progress. Enough members for a quorum are always left (`NeededMembers`).
  */
 
-import { MAX_NODES } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import type { World } from './world.js';
+import { MAX_NODES } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import type { World } from './world.ts';
 
 export interface MemberChangesOptions {
   readonly world: World;

@@ -6,13 +6,13 @@
  * good, and the survivors must then serve again, unless `member abandon` would reject the request.
  */
 
-import { meetsEveryQuorum, type Configuration } from '../../base/membership.js';
-import type { NarrowingPlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import { violationIn } from './invariants/invariant-violation.js';
-import { healCluster, repairMachines } from './liveness.js';
-import type { Nemesis } from './nemesis.js';
-import type { World } from './world.js';
+import { meetsEveryQuorum, type Configuration } from '../../base/membership.ts';
+import type { NarrowingPlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import { violationIn } from './invariants/invariant-violation.ts';
+import { healCluster, repairMachines } from './liveness.ts';
+import type { Nemesis } from './nemesis.ts';
+import type { World } from './world.ts';
 
 const RECOVERY_MS = 30_000;
 const RETRY_MS = 50;

@@ -6,9 +6,9 @@
  * change may still be decided, so its members count from the moment of the proposal.
  */
 
-import { membershipOf, type Configuration, type Membership } from '../../base/membership.js';
-import type { ConfigurationHistory } from './invariants/configuration-history.js';
-import type { Reconfiguration } from '../../logic/wire/client-messages.js';
+import { membershipOf, type Configuration, type Membership } from '../../base/membership.ts';
+import type { ConfigurationHistory } from './invariants/configuration-history.ts';
+import type { Reconfiguration } from '../../logic/wire/client-messages.ts';
 
 export class NeededMembers {
   readonly #history: ConfigurationHistory;

@@ -8,15 +8,15 @@
  * still broken. Data is corrupted on so few nodes that the others can always form a quorum.
  */
 
-import type { FlexibleQuorum } from '../../base/membership.js';
-import type { EventQueue } from './base/event-queue.js';
-import { MemberChanges } from './member-changes.js';
-import { PARTITIONS, type CutLink, type PartitionKind } from './network/partitions.js';
-import { FAIR, type LinkWeather } from './network/path.js';
-import type { NemesisPlan, OutagePlan, SlowDiskPlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import type { NodeState } from './node/simulated-node.js';
-import type { World } from './world.js';
+import type { FlexibleQuorum } from '../../base/membership.ts';
+import type { EventQueue } from './base/event-queue.ts';
+import { MemberChanges } from './member-changes.ts';
+import { PARTITIONS, type CutLink, type PartitionKind } from './network/partitions.ts';
+import { FAIR, type LinkWeather } from './network/path.ts';
+import type { NemesisPlan, OutagePlan, SlowDiskPlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import type { NodeState } from './node/simulated-node.ts';
+import type { World } from './world.ts';
 
 export interface NemesisOptions {
   readonly plan: NemesisPlan;

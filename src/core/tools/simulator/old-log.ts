@@ -4,14 +4,14 @@
  * entry that raised its level last may be lost. The new leaders must raise the level under the faults.
  */
 
-import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.js';
-import { encodeCommand } from '../../logic/kv/operations/command-codec.js';
-import type { Command } from '../../logic/kv/operations/command.js';
-import type { Operation } from '../../logic/kv/operations/index.js';
-import type { ClusterPlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import { REPLAYING, type Workload } from './base/workload.js';
-import type { World } from './world.js';
+import { HIGHEST_LEVEL } from '../../logic/kv/model/format-constants.ts';
+import { encodeCommand } from '../../logic/kv/operations/command-codec.ts';
+import type { Command } from '../../logic/kv/operations/command.ts';
+import type { Operation } from '../../logic/kv/operations/index.ts';
+import type { ClusterPlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import { REPLAYING, type Workload } from './base/workload.ts';
+import type { World } from './world.ts';
 
 const OLD_BALLOT = { configurationId: 1, n: 1, priority: 0, pid: 1 };
 /** Naming a machine in the first entry sets this level. */

@@ -9,16 +9,16 @@
  * the first read after an outage finds no key whose time had passed in it (38).
  */
 
-import { OUTAGE_MS } from '../../base/limits.js';
-import type { Mark } from './base/marks.js';
-import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import { Deadlines } from './deadlines.js';
-import { InvariantViolation, violationIn } from './invariants/invariant-violation.js';
-import { ANSWER_MS, LeaderProbe } from './leader-probe.js';
-import { healCluster } from './liveness.js';
-import type { CutLink } from './network/partitions.js';
-import type { World } from './world.js';
+import { OUTAGE_MS } from '../../base/limits.ts';
+import type { Mark } from './base/marks.ts';
+import { MAX_CLOCK_DRIFT, type OutagePlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import { Deadlines } from './deadlines.ts';
+import { InvariantViolation, violationIn } from './invariants/invariant-violation.ts';
+import { ANSWER_MS, LeaderProbe } from './leader-probe.ts';
+import { healCluster } from './liveness.ts';
+import type { CutLink } from './network/partitions.ts';
+import type { World } from './world.ts';
 
 const KEY_COUNT = 12;
 const MAX_TTL_MS = 24_000;

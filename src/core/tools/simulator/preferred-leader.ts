@@ -6,15 +6,15 @@
  * allows (E17, invariant 57).
  */
 
-import { compareBallots } from '../../logic/omnipaxos/model/ballot.js';
-import type { ReturnTiming } from '../../runtime/replica/requests/return-wait.js';
-import { MAX_CLOCK_DRIFT, type PreferencePlan, type RunPlan } from './base/plan.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
-import { PROBE_PLAN } from './liveness.js';
-import type { CutLink } from './network/partitions.js';
-import type { SimulatedNode } from './node/simulated-node.js';
-import { isServing, liveMembers, roundMsOf, runFor, SETTLE_MS } from './stable-leader.js';
-import type { World } from './world.js';
+import { compareBallots } from '../../logic/omnipaxos/model/ballot.ts';
+import type { ReturnTiming } from '../../runtime/replica/requests/return-wait.ts';
+import { MAX_CLOCK_DRIFT, type PreferencePlan, type RunPlan } from './base/plan.ts';
+import { InvariantViolation } from './invariants/invariant-violation.ts';
+import { PROBE_PLAN } from './liveness.ts';
+import type { CutLink } from './network/partitions.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
+import { isServing, liveMembers, roundMsOf, runFor, SETTLE_MS } from './stable-leader.ts';
+import type { World } from './world.ts';
 
 const CLIENT_ID = 9;
 const FAULT_MS = 30_000;

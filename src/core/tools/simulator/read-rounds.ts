@@ -3,11 +3,11 @@
  * tick, unless a quorum has answered (Q7). The check sees only the messages.
  */
 
-import { ballotsEqual, type Ballot } from '../../logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
-import type { EventQueue } from './base/event-queue.js';
-import type { SimulatedNode } from './node/simulated-node.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
+import { ballotsEqual, type Ballot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
+import type { EventQueue } from './base/event-queue.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
+import { InvariantViolation } from './invariants/invariant-violation.ts';
 
 /** One tick, with an allowance for a slow clock. */
 const MAX_TICKS = 1.5;

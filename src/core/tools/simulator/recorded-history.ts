@@ -1,6 +1,6 @@
 /** Collects the clients' operations for the checker, and counts their outcomes. */
 
-import { HistoryBook, HistoryRecorder, type HistoryEvent } from '../checker/index.js';
+import { HistoryBook, HistoryRecorder, type HistoryEvent } from '../checker/index.ts';
 
 export class RecordedHistory {
   readonly recorder: HistoryRecorder;

@@ -1,7 +1,7 @@
 /** Restarts the nodes of a user's machine as a deployment does, so that they meet other releases. */
 
-import type { Prng } from './base/prng.js';
-import type { World } from './world.js';
+import type { Prng } from './base/prng.ts';
+import type { World } from './world.ts';
 
 const MIN_GAP_MS = 300;
 const MAX_GAP_MS = 900;

@@ -6,11 +6,11 @@
  * process, provided that a user's `workload` is deterministic too.
  */
 
-import { checkHistory } from '../checker/index.js';
-import { ArchiveRun } from './archive/archive-run.js';
-import { drawFeatures, FEATURES, MACHINE_FEATURES, type Feature } from './base/features.js';
-import { drawPlan, type RunPlan } from './base/plan.js';
-import { InvariantViolation } from './invariants/invariant-violation.js';
+import { checkHistory } from '../checker/index.ts';
+import { ArchiveRun } from './archive/archive-run.ts';
+import { drawFeatures, FEATURES, MACHINE_FEATURES, type Feature } from './base/features.ts';
+import { drawPlan, type RunPlan } from './base/plan.ts';
+import { InvariantViolation } from './invariants/invariant-violation.ts';
 import {
   checkFetches,
   repairMachines,
@@ -19,23 +19,23 @@ import {
   requireNewMember,
   requireProgress,
   requireSettledMembers,
-} from './liveness.js';
-import { FlushFollower } from './flush-follower.js';
-import { followLog } from './log-follower.js';
-import { Narrowings } from './narrowing.js';
-import { Nemesis } from './nemesis.js';
-import { startFromOldLog } from './old-log.js';
-import { startRollouts } from './rollouts.js';
-import { Outages } from './outages.js';
-import { PreferredLeaderPhase } from './preferred-leader.js';
-import { restoreCopies } from './copies/restore-copies.js';
-import { requireSlowProgress } from './slow-disks.js';
-import { SlowLinks } from './slow-links.js';
-import { Prng } from './base/prng.js';
-import { formatSeed } from './base/seed.js';
-import type { Mark } from './base/marks.js';
-import type { Workload } from './base/workload.js';
-import { World } from './world.js';
+} from './liveness.ts';
+import { FlushFollower } from './flush-follower.ts';
+import { followLog } from './log-follower.ts';
+import { Narrowings } from './narrowing.ts';
+import { Nemesis } from './nemesis.ts';
+import { startFromOldLog } from './old-log.ts';
+import { startRollouts } from './rollouts.ts';
+import { Outages } from './outages.ts';
+import { PreferredLeaderPhase } from './preferred-leader.ts';
+import { restoreCopies } from './copies/restore-copies.ts';
+import { requireSlowProgress } from './slow-disks.ts';
+import { SlowLinks } from './slow-links.ts';
+import { Prng } from './base/prng.ts';
+import { formatSeed } from './base/seed.ts';
+import type { Mark } from './base/marks.ts';
+import type { Workload } from './base/workload.ts';
+import { World } from './world.ts';
 
 export interface SimulationOptions {
   readonly seed: bigint;

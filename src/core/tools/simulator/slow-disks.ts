@@ -7,13 +7,13 @@
  * leader must let its clients go (E13).
  */
 
-import { Claims } from '../../runtime/client/coordination/claims.js';
-import type { OmnikvError } from '../../base/errors.js';
-import { ballotsEqual, formatBallot, type Ballot } from '../../logic/omnipaxos/model/ballot.js';
-import type { RunPlan, SlowDiskPlan } from './base/plan.js';
-import type { Actor, ClientProcess } from './clients/simulated-client.js';
-import { PROBE_PLAN } from './liveness.js';
-import type { SimulatedNode } from './node/simulated-node.js';
+import { Claims } from '../../runtime/client/coordination/claims.ts';
+import type { OmnikvError } from '../../base/errors.ts';
+import { ballotsEqual, formatBallot, type Ballot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { RunPlan, SlowDiskPlan } from './base/plan.ts';
+import type { Actor, ClientProcess } from './clients/simulated-client.ts';
+import { PROBE_PLAN } from './liveness.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
 import {
   awaitStableLeader,
   isServing,
@@ -22,8 +22,8 @@ import {
   roundMsOf,
   runFor,
   SETTLE_MS,
-} from './stable-leader.js';
-import type { World } from './world.js';
+} from './stable-leader.ts';
+import type { World } from './world.ts';
 
 const CLIENT_ID = 8;
 const LOCK_TTL_SYNCS = 5;

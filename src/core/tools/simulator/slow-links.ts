@@ -6,11 +6,11 @@
  * of such a write must still be replaced.
  */
 
-import { formatBallot } from '../../logic/omnipaxos/model/ballot.js';
-import type { RunPlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import { FAIR, type LinkWeather } from './network/path.js';
-import type { SimulatedNode } from './node/simulated-node.js';
+import { formatBallot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { RunPlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import { FAIR, type LinkWeather } from './network/path.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
 import {
   awaitStableLeader,
   isServing,
@@ -18,8 +18,8 @@ import {
   rivalOf,
   roundMsOf,
   runFor,
-} from './stable-leader.js';
-import type { World } from './world.js';
+} from './stable-leader.ts';
+import type { World } from './world.ts';
 
 /** An entry occupies a link for this long. */
 const WRITE_MS = { min: 700, max: 2_000 };

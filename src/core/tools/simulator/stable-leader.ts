@@ -1,9 +1,9 @@
 /** What the phases in which a leader must stay have in common. */
 
-import { ballotsEqual, type Ballot } from '../../logic/omnipaxos/model/ballot.js';
-import type { RunPlan } from './base/plan.js';
-import type { SimulatedNode } from './node/simulated-node.js';
-import type { World } from './world.js';
+import { ballotsEqual, type Ballot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { RunPlan } from './base/plan.ts';
+import type { SimulatedNode } from './node/simulated-node.ts';
+import type { World } from './world.ts';
 
 /** The time in which a healed cluster must have a leader that then stays for `STABLE_ROUNDS`. */
 export const SETTLE_MS = 20_000;

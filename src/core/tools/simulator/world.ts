@@ -7,44 +7,44 @@
  * thrown.
  */
 
-import { AssertionCounter } from '../../base/assert.js';
-import { OmnikvError, reasonOf } from '../../base/errors.js';
-import { isPartEntry } from '../../logic/kv/operations/command-codec.js';
-import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.js';
+import { AssertionCounter } from '../../base/assert.ts';
+import { OmnikvError, reasonOf } from '../../base/errors.ts';
+import { isPartEntry } from '../../logic/kv/operations/command-codec.ts';
+import { HAND_OVER_TIMEOUT_MS } from '../../base/limits.ts';
 import {
   differenceOf,
   membershipOf,
   type Configuration,
   type Membership,
-} from '../../base/membership.js';
-import { parseBallot } from '../../logic/omnipaxos/model/ballot.js';
-import type { Message } from '../../logic/omnipaxos/model/messages.js';
-import { ClientNetwork, type AnswerListener } from './clients/client-network.js';
-import { drawClientPlan, type ClientPlan } from './clients/client-plan.js';
-import { ConfirmingReader } from './clients/confirming-reader.js';
-import { CoordinationMix } from './clients/coordination-mix.js';
-import { Holders, LockUser } from './clients/lock-user.js';
-import { machineMix } from './clients/machine-mix.js';
-import { redisActors } from './clients/redis-actors.js';
-import { Watcher } from './clients/watcher.js';
-import { SimulatedClient, type SimulatedClientOptions } from './clients/simulated-client.js';
-import { describeMessage } from './base/describe-message.js';
-import { Deployments, STEADY_CLIENT } from './deployments.js';
-import type { DiskEvent } from './disk/faults.js';
-import { EventQueue } from './base/event-queue.js';
-import { checksumOf, EventTrace } from './base/event-trace.js';
+} from '../../base/membership.ts';
+import { parseBallot } from '../../logic/omnipaxos/model/ballot.ts';
+import type { Message } from '../../logic/omnipaxos/model/messages.ts';
+import { ClientNetwork, type AnswerListener } from './clients/client-network.ts';
+import { drawClientPlan, type ClientPlan } from './clients/client-plan.ts';
+import { ConfirmingReader } from './clients/confirming-reader.ts';
+import { CoordinationMix } from './clients/coordination-mix.ts';
+import { Holders, LockUser } from './clients/lock-user.ts';
+import { machineMix } from './clients/machine-mix.ts';
+import { redisActors } from './clients/redis-actors.ts';
+import { Watcher } from './clients/watcher.ts';
+import { SimulatedClient, type SimulatedClientOptions } from './clients/simulated-client.ts';
+import { describeMessage } from './base/describe-message.ts';
+import { Deployments, STEADY_CLIENT } from './deployments.ts';
+import type { DiskEvent } from './disk/faults.ts';
+import { EventQueue } from './base/event-queue.ts';
+import { checksumOf, EventTrace } from './base/event-trace.ts';
 import {
   InvariantViolation,
   violationIn,
   type Violation,
-} from './invariants/invariant-violation.js';
-import { checkAssertions } from './invariants/end.js';
-import { Invariants } from './invariants/invariants.js';
-import { EarlyAllowance } from './invariants/leases.js';
-import { observeAnswer } from './invariants/observe-answers.js';
-import { ReadQuorumCheck } from './invariants/read-quorums.js';
-import { ReadRoundCheck } from './read-rounds.js';
-import { MarkCounter } from './base/marks.js';
+} from './invariants/invariant-violation.ts';
+import { checkAssertions } from './invariants/end.ts';
+import { Invariants } from './invariants/invariants.ts';
+import { EarlyAllowance } from './invariants/leases.ts';
+import { observeAnswer } from './invariants/observe-answers.ts';
+import { ReadQuorumCheck } from './invariants/read-quorums.ts';
+import { ReadRoundCheck } from './read-rounds.ts';
+import { MarkCounter } from './base/marks.ts';
 import {
   markAnswer,
   markPowerCut,
@@ -57,25 +57,25 @@ import {
   OF_LOG_EVENTS,
   OF_MESSAGES,
   OF_NETWORK_EVENTS,
-} from './mark-events.js';
-import { NeededMembers } from './needed-members.js';
-import type { CutLink } from './network/partitions.js';
-import { SimulatedNetwork } from './network/simulated-network.js';
-import type { LinkWeather } from './network/path.js';
-import { PeerReceiver } from './node/peer-traffic.js';
-import type { CoordinationPlan, RedisPlan, RunPlan } from './base/plan.js';
-import type { Prng } from './base/prng.js';
-import type { Workload } from './base/workload.js';
-import { RecordedHistory } from './recorded-history.js';
-import { copiesOf, SimulatedNode, type NodeState } from './node/simulated-node.js';
+} from './mark-events.ts';
+import { NeededMembers } from './needed-members.ts';
+import type { CutLink } from './network/partitions.ts';
+import { SimulatedNetwork } from './network/simulated-network.ts';
+import type { LinkWeather } from './network/path.ts';
+import { PeerReceiver } from './node/peer-traffic.ts';
+import type { CoordinationPlan, RedisPlan, RunPlan } from './base/plan.ts';
+import type { Prng } from './base/prng.ts';
+import type { Workload } from './base/workload.ts';
+import { RecordedHistory } from './recorded-history.ts';
+import { copiesOf, SimulatedNode, type NodeState } from './node/simulated-node.ts';
 import {
   encodePeerMessage,
   encodeRelay,
   type ClientRequest,
   type SideMessage,
-} from '../../logic/wire/index.js';
-import { decodeChunk } from '../../logic/wire/snapshot-codec.js';
-import type { Reconfiguration } from '../../logic/wire/client-messages.js';
+} from '../../logic/wire/index.ts';
+import { decodeChunk } from '../../logic/wire/snapshot-codec.ts';
+import type { Reconfiguration } from '../../logic/wire/client-messages.ts';
 
 export interface WorldOptions {
   readonly plan: RunPlan;

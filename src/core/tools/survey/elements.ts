@@ -1,8 +1,8 @@
 /** Reads one page of a key for display. A cursor holds the whole position, so a browser can keep it. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { pairsOf, RejectionError, type DatabaseReader } from '../redis-transfer/index.js';
-import type { MeasuredKey } from './measure-keys.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { pairsOf, RejectionError, type DatabaseReader } from '../redis-transfer/index.ts';
+import type { MeasuredKey } from './measure-keys.ts';
 
 /** A value, a field with its value, a member with its score, or an entry's id with its fields and values. */
 export type Element = readonly ByteString[];

@@ -1,7 +1,7 @@
 /** Shows a cluster's keys of every type: their sizes, their sums by prefix, their queues and their elements. */
 
-export { readElements, readPage, type Element } from './elements.js';
-export { KeySurvey, type PrefixUsage } from './key-survey.js';
-export { measureKeys, walkKeys, type MeasuredKey } from './measure-keys.js';
-export { QueueFinder, type QueueReading } from './queue-finder.js';
-export type { Queue, QueuePart } from './queue-rows.js';
+export { readElements, readPage, type Element } from './elements.ts';
+export { KeySurvey, type PrefixUsage } from './key-survey.ts';
+export { measureKeys, walkKeys, type MeasuredKey } from './measure-keys.ts';
+export { QueueFinder, type QueueReading } from './queue-finder.ts';
+export type { Queue, QueuePart } from './queue-rows.ts';

@@ -5,8 +5,8 @@
  * the smallest branches, whose keys still count in their parents.
  */
 
-import { copyOf, textOfBytes, type ByteString } from '../../base/codec/byte-string.js';
-import type { MeasuredKey } from './measure-keys.js';
+import { copyOf, textOfBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import type { MeasuredKey } from './measure-keys.ts';
 
 export interface PrefixUsage {
   readonly db: number;

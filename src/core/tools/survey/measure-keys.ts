@@ -1,7 +1,7 @@
 /** Measures keys in short steps of the leader. Eviction does not count that as a use of them. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
 import {
   DatabaseReader,
   firstRedisCursor,
@@ -9,7 +9,7 @@ import {
   type Exchange,
   type KeyPlace,
   type KeyType,
-} from '../redis-transfer/index.js';
+} from '../redis-transfer/index.ts';
 
 export interface MeasuredKey extends KeyPlace {
   readonly type: KeyType;

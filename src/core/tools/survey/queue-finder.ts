@@ -3,9 +3,9 @@
  * caller sets the pace, and the cluster does no work for it between the calls.
  */
 
-import { copyOf, type ByteString } from '../../base/codec/byte-string.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import { thinOut, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
+import { copyOf, type ByteString } from '../../base/codec/byte-string.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import { thinOut, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.ts';
 import {
   commonestFailure,
   countJobs,
@@ -17,10 +17,10 @@ import {
   type JobQueue,
   type KeyReader,
   type MessageReader,
-} from '../../logic/job-queues/index.js';
-import type { Exchange } from '../redis-transfer/index.js';
-import { QueueOwners } from './queue-owners.js';
-import { compareQueues, rowOfQueue, rowsOfOthers, type Queue } from './queue-rows.js';
+} from '../../logic/job-queues/index.ts';
+import type { Exchange } from '../redis-transfer/index.ts';
+import { QueueOwners } from './queue-owners.ts';
+import { compareQueues, rowOfQueue, rowsOfOthers, type Queue } from './queue-rows.ts';
 
 export interface QueueReading {
   /** The queues that need attention most, in that order. */

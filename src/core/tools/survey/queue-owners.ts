@@ -1,16 +1,16 @@
 /** Remembers to which job queue each key of one database belongs, so that a reading rarely samples a key. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { QueueKey } from '../../logic/redis-commands/batch/queue-keys.ts';
 import {
   groupByOwner,
   ownersOf,
   type MessageReader,
   type Owner,
   type Recognition,
-} from '../../logic/job-queues/index.js';
-import { clusterKeys, DatabaseReader, type Exchange } from '../redis-transfer/index.js';
-import { measureKeys } from './measure-keys.js';
+} from '../../logic/job-queues/index.ts';
+import { clusterKeys, DatabaseReader, type Exchange } from '../redis-transfer/index.ts';
+import { measureKeys } from './measure-keys.ts';
 
 interface Finding {
   readonly owner: Owner;

@@ -1,7 +1,7 @@
 /** The rows of `omnikv queues` and of the dashboard, and their order. */
 
-import { compareBytes, type ByteString } from '../../base/codec/byte-string.js';
-import { shapeOf, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.js';
+import { compareBytes, type ByteString } from '../../base/codec/byte-string.ts';
+import { shapeOf, type QueueKey } from '../../logic/redis-commands/batch/queue-keys.ts';
 import {
   backlogOf,
   type CommonFailure,
@@ -11,7 +11,7 @@ import {
   type JobState,
   type LibraryName,
   type QueueDetails,
-} from '../../logic/job-queues/index.js';
+} from '../../logic/job-queues/index.ts';
 
 export interface QueuePart extends Pick<QueueKey, 'key' | 'type'> {
   readonly name: ByteString;

@@ -6,11 +6,11 @@
  * read. So the command may die at any step, a reply may be lost, and two commands may run at once.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import type { OmnikvError } from '../../base/errors.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../logic/redis-commands/model/command.js';
-import type { Client } from '../../runtime/client/index.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import type { OmnikvError } from '../../base/errors.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../logic/redis-commands/model/command.ts';
+import type { Client } from '../../runtime/client/index.ts';
 import {
   bytesIn,
   clusterExchange,
@@ -19,8 +19,8 @@ import {
   runWrites,
   unitOf,
   type Answer,
-} from '../redis-transfer/index.js';
-import { carrierOf, type Guard } from '../../logic/job-queues/index.js';
+} from '../redis-transfer/index.ts';
+import { carrierOf, type Guard } from '../../logic/job-queues/index.ts';
 import {
   isPending,
   parseProgress,
@@ -28,9 +28,9 @@ import {
   settle,
   UNRESERVED,
   type Progress,
-} from './carrying-progress.js';
-import { hashOf, queueIdOf, type QueuePlace } from './list-jobs.js';
-import type { CarryingPlan, PlannedJob } from './plan-carrying.js';
+} from './carrying-progress.ts';
+import { hashOf, queueIdOf, type QueuePlace } from './list-jobs.ts';
+import type { CarryingPlan, PlannedJob } from './plan-carrying.ts';
 
 export interface SettledJob extends PlannedJob {
   /** The id that the job has in the restored queue, if it is carried. */

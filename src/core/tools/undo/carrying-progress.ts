@@ -1,11 +1,11 @@
 /** The cluster's record of which jobs of a plan are still to be carried (G95). */
 
 import * as z from 'zod/mini';
-import { OmnikvError } from '../../base/errors.js';
-import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.js';
-import type { Client } from '../../runtime/client/index.js';
-import { accepted, clusterExchange } from '../redis-transfer/index.js';
-import type { CarryingPlan, PlannedJob } from './plan-carrying.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { HIDDEN } from '../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import { accepted, clusterExchange } from '../redis-transfer/index.ts';
+import type { CarryingPlan, PlannedJob } from './plan-carrying.ts';
 
 export const UNRESERVED = 0;
 

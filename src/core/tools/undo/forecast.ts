@@ -1,11 +1,11 @@
 /** Says what an undo would do to the jobs of each queue. The workers may change that until the exchange. */
 
-import { carrierOf, stringIn, type Job } from '../../logic/job-queues/index.js';
-import { hasKey } from './job-keys.js';
-import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.js';
-import type { OldResults } from './old-results.js';
-import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.js';
-import { worksOf, type JobId, type UsedIds } from './used-ids.js';
+import { carrierOf, stringIn, type Job } from '../../logic/job-queues/index.ts';
+import { hasKey } from './job-keys.ts';
+import { hashOf, queueIdOf, type Listing, type QueuePlace } from './list-jobs.ts';
+import type { OldResults } from './old-results.ts';
+import { identityOf, sortJobs, type NewerJob, type Restored } from './sort-jobs.ts';
+import { worksOf, type JobId, type UsedIds } from './used-ids.ts';
 
 export interface QueueForecast extends QueuePlace {
   /** The restored jobs of which no start is known. */

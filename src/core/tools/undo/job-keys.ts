@@ -2,20 +2,20 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { bytesOfText, type ByteString } from '../../base/codec/byte-string.js';
-import type { KvStateMachine } from '../../logic/kv/kv-state-machine.js';
-import { timeLeftMs } from '../../logic/kv/model/expiry.js';
-import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.js';
-import type { CollectionType } from '../../logic/kv/redis/model/effect.js';
-import { isCollection } from '../../logic/kv/redis/model/values.js';
-import { nativeKeyOf } from '../../logic/kv/redis/native-keys.js';
-import { stateKeys, stringIn, type Candidate, type JobKeys } from '../../logic/job-queues/index.js';
+import { bytesOfText, type ByteString } from '../../base/codec/byte-string.ts';
+import type { KvStateMachine } from '../../logic/kv/kv-state-machine.ts';
+import { timeLeftMs } from '../../logic/kv/model/expiry.ts';
+import { MAX_REDIS_KEY_BYTES } from '../../logic/kv/model/format-constants.ts';
+import type { CollectionType } from '../../logic/kv/redis/model/effect.ts';
+import { isCollection } from '../../logic/kv/redis/model/values.ts';
+import { nativeKeyOf } from '../../logic/kv/redis/native-keys.ts';
+import { stateKeys, stringIn, type Candidate, type JobKeys } from '../../logic/job-queues/index.ts';
 import {
   clusterKeys,
   DatabaseReader,
   firstRedisCursor,
   type Exchange,
-} from '../redis-transfer/index.js';
+} from '../redis-transfer/index.ts';
 
 export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
 

@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import type { ByteString } from '../../base/codec/byte-string.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
 import {
   carrierOf,
   CARRIERS,
@@ -13,8 +13,8 @@ import {
   type JobState,
   type JobStore,
   type StoredJob,
-} from '../../logic/job-queues/index.js';
-import type { KeyPlace } from '../redis-transfer/index.js';
+} from '../../logic/job-queues/index.ts';
+import type { KeyPlace } from '../redis-transfer/index.ts';
 
 const UNFINISHED: readonly JobState[] = ['waiting', 'delayed', 'blocked', 'running'];
 const PAGE_JOBS = 500;

@@ -1,10 +1,10 @@
 /** The results that an undo restores. A producer that has used one of their ids since would get them. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { carrierOf, CARRIERS, type Carrier } from '../../logic/job-queues/index.js';
-import { scanState } from './job-keys.js';
-import type { QueuePlace } from './list-jobs.js';
-import type { Restored } from './sort-jobs.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { carrierOf, CARRIERS, type Carrier } from '../../logic/job-queues/index.ts';
+import { scanState } from './job-keys.ts';
+import type { QueuePlace } from './list-jobs.ts';
+import type { Restored } from './sort-jobs.ts';
 
 export class OldResults {
   /** The ids of each library's results, and a database that has some of them. */

@@ -1,10 +1,10 @@
 /** Finds the keys in which a newer job has state, so that it is carried with all of them or not at all (G97). */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { carrierOf, type Job, type JobKeys } from '../../logic/job-queues/index.js';
-import type { KeyPlace } from '../redis-transfer/index.js';
-import { hasKey, type State } from './job-keys.js';
-import { hashOf } from './list-jobs.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { carrierOf, type Job, type JobKeys } from '../../logic/job-queues/index.ts';
+import type { KeyPlace } from '../redis-transfer/index.ts';
+import { hasKey, type State } from './job-keys.ts';
+import { hashOf } from './list-jobs.ts';
 
 /** A UUID or a long word. A shorter id could be part of a key's name by chance. */
 const RANDOM_ID = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-z]{24,}/gi;

@@ -5,13 +5,13 @@
 
 import { createHash } from 'node:crypto';
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { isCollection } from '../../logic/kv/redis/model/values.js';
-import { stringIn, type Job } from '../../logic/job-queues/index.js';
-import { keysOfState, ttlIn, type State } from './job-keys.js';
-import { listJobs, type Counter, type Listing } from './list-jobs.js';
-import { findOwnKeys, type KeyName } from './own-keys.js';
-import { sortJobs, type Fate, type NewerJob, type Restored } from './sort-jobs.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { isCollection } from '../../logic/kv/redis/model/values.ts';
+import { stringIn, type Job } from '../../logic/job-queues/index.ts';
+import { keysOfState, ttlIn, type State } from './job-keys.ts';
+import { listJobs, type Counter, type Listing } from './list-jobs.ts';
+import { findOwnKeys, type KeyName } from './own-keys.ts';
+import { sortJobs, type Fate, type NewerJob, type Restored } from './sort-jobs.ts';
 
 /** Some databases as they were before an entry, which is a flush or the exchange. */
 export interface Source {

@@ -1,16 +1,16 @@
 /** Finds the newer jobs of an undo that has exchanged the keys, and what must be saved beside them. */
 
-import { OmnikvError } from '../../base/errors.js';
-import type { ArchiveSource } from '../archive/index.js';
-import type { Job } from '../../logic/job-queues/index.js';
-import type { SettledJob } from './carry-jobs.js';
-import { repeatsAfterFlush } from './forecast.js';
-import { cannotCarry, intervalOf, laterSourcesOf, obstacleToCarrying } from './past/interval.js';
-import { stateBefore, type Past } from './past/past.js';
-import { undoOf, type Undo } from './past/undone-flushes.js';
-import { listState, planCarrying, type CarryingPlan } from './plan-carrying.js';
-import { removeJobs } from './remove-carried.js';
-import { UsedIds, worksOf } from './used-ids.js';
+import { OmnikvError } from '../../base/errors.ts';
+import type { ArchiveSource } from '../archive/index.ts';
+import type { Job } from '../../logic/job-queues/index.ts';
+import type { SettledJob } from './carry-jobs.ts';
+import { repeatsAfterFlush } from './forecast.ts';
+import { cannotCarry, intervalOf, laterSourcesOf, obstacleToCarrying } from './past/interval.ts';
+import { stateBefore, type Past } from './past/past.ts';
+import { undoOf, type Undo } from './past/undone-flushes.ts';
+import { listState, planCarrying, type CarryingPlan } from './plan-carrying.ts';
+import { removeJobs } from './remove-carried.ts';
+import { UsedIds, worksOf } from './used-ids.ts';
 
 export interface Carrying {
   readonly past: Past;

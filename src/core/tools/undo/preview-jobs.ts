@@ -1,20 +1,20 @@
 /** Gathers what the past and the cluster show about jobs, before an undo asks. */
 
-import { OmnikvError } from '../../base/errors.js';
-import { readLogPages } from '../../runtime/client/archive-calls.js';
-import type { Client } from '../../runtime/client/index.js';
-import type { JobKeys } from '../../logic/job-queues/index.js';
-import { clusterExchange, readAppliedIdx } from '../redis-transfer/index.js';
-import { forecastJobs, type QueueForecast } from './forecast.js';
-import { keysOfCluster, keysOfState, type State } from './job-keys.js';
-import { listJobs, type Listing } from './list-jobs.js';
-import { OldResults } from './old-results.js';
-import { findOwnKeys } from './own-keys.js';
-import { laterSourcesOf, obstacleToCarrying, type Interval } from './past/interval.js';
-import { stateBefore, type Entry, type Past } from './past/past.js';
-import { listState } from './plan-carrying.js';
-import type { Restored } from './sort-jobs.js';
-import { UsedIds } from './used-ids.js';
+import { OmnikvError } from '../../base/errors.ts';
+import { readLogPages } from '../../runtime/client/archive-calls.ts';
+import type { Client } from '../../runtime/client/index.ts';
+import type { JobKeys } from '../../logic/job-queues/index.ts';
+import { clusterExchange, readAppliedIdx } from '../redis-transfer/index.ts';
+import { forecastJobs, type QueueForecast } from './forecast.ts';
+import { keysOfCluster, keysOfState, type State } from './job-keys.ts';
+import { listJobs, type Listing } from './list-jobs.ts';
+import { OldResults } from './old-results.ts';
+import { findOwnKeys } from './own-keys.ts';
+import { laterSourcesOf, obstacleToCarrying, type Interval } from './past/interval.ts';
+import { stateBefore, type Entry, type Past } from './past/past.ts';
+import { listState } from './plan-carrying.ts';
+import type { Restored } from './sort-jobs.ts';
+import { UsedIds } from './used-ids.ts';
 
 export interface PreviewRequest {
   readonly past: Past;

@@ -1,9 +1,9 @@
 /** Removes the carried jobs from a replayed state, so that a file of it cannot run them a second time. */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { isCollection } from '../../logic/kv/redis/model/values.js';
-import type { State } from './job-keys.js';
-import type { PlannedJob } from './plan-carrying.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { isCollection } from '../../logic/kv/redis/model/values.ts';
+import type { State } from './job-keys.ts';
+import type { PlannedJob } from './plan-carrying.ts';
 
 export function removeJobs({ store: { redis } }: State, jobs: readonly PlannedJob[]): void {
   const lists = new Map<string, { db: number; key: ByteString; elements: Set<ByteString> }>();

@@ -1,8 +1,8 @@
 /** Decides what becomes of each job that is newer than the state to which an undo goes back. */
 
-import type { Job, Obstacle } from '../../logic/job-queues/index.js';
-import { hasKey, type State } from './job-keys.js';
-import { hashOf, type Listing } from './list-jobs.js';
+import type { Job, Obstacle } from '../../logic/job-queues/index.ts';
+import { hasKey, type State } from './job-keys.ts';
+import { hashOf, type Listing } from './list-jobs.ts';
 
 /** The state to which the undo goes back. */
 export interface Restored extends Listing {

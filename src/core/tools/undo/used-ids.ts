@@ -3,22 +3,22 @@
  * keys cannot tell that, because a job that has ended may leave no trace in them.
  */
 
-import type { ByteString } from '../../base/codec/byte-string.js';
-import { CommandParts } from '../../logic/kv/command-parts.js';
-import { decodeCommand } from '../../logic/kv/operations/command-codec.js';
-import { readEffects } from '../../logic/kv/redis/effect-codec.js';
-import type { Collection, KeyEffect } from '../../logic/kv/redis/model/effect.js';
+import type { ByteString } from '../../base/codec/byte-string.ts';
+import { CommandParts } from '../../logic/kv/command-parts.ts';
+import { decodeCommand } from '../../logic/kv/operations/command-codec.ts';
+import { readEffects } from '../../logic/kv/redis/effect-codec.ts';
+import type { Collection, KeyEffect } from '../../logic/kv/redis/model/effect.ts';
 import {
   applyEdit,
   collectionOfContent,
   createCollection,
   isCollection,
   typeOfEdit,
-} from '../../logic/kv/redis/model/values.js';
-import { carrierOf, type Carrier, type Job, type Write } from '../../logic/job-queues/index.js';
-import type { QueuePlace } from './list-jobs.js';
-import { OldResults } from './old-results.js';
-import type { Restored } from './sort-jobs.js';
+} from '../../logic/kv/redis/model/values.ts';
+import { carrierOf, type Carrier, type Job, type Write } from '../../logic/job-queues/index.ts';
+import type { QueuePlace } from './list-jobs.ts';
+import { OldResults } from './old-results.ts';
+import type { Restored } from './sort-jobs.ts';
 
 export type JobId = Pick<Job, 'db' | 'queue' | 'id'>;
 

@@ -11,11 +11,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
-import { FILL_BYTES } from '../../../../src/core/base/limits.js';
-import { NodeDirectFiles } from '../../../../src/core/io/platform/linux/direct-files.js';
-import type { LogFile } from '../../../../src/core/io/platform/ports/index.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../../support/sweep.js';
+import { FILL_BYTES } from '../../../../src/core/base/limits.ts';
+import { NodeDirectFiles } from '../../../../src/core/io/platform/linux/direct-files.ts';
+import type { LogFile } from '../../../../src/core/io/platform/ports/index.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../../support/sweep.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-'));
 let fileCount = 0;

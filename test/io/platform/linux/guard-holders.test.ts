@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { linuxDirectoryGuard } from '../../../../src/core/io/platform/linux/directory-guard.js';
+import { linuxDirectoryGuard } from '../../../../src/core/io/platform/linux/directory-guard.ts';
 import {
   parseGuards,
   readAbstractGuards,
-} from '../../../../src/core/io/platform/linux/guard-holders.js';
+} from '../../../../src/core/io/platform/linux/guard-holders.ts';
 
 describe('the holders of guards', () => {
   it('are listed while they hold a guard', async () => {

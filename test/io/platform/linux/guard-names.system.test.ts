@@ -9,8 +9,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { linuxDirectoryGuard } from '../../../../src/core/io/platform/linux/directory-guard.js';
-import { nodeFileSystem } from '../../../../src/core/io/platform/node/node-file-system.js';
+import { linuxDirectoryGuard } from '../../../../src/core/io/platform/linux/directory-guard.ts';
+import { nodeFileSystem } from '../../../../src/core/io/platform/node/node-file-system.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-guard-names-'));
 const identity = nodeFileSystem.status(directory)!.identity;

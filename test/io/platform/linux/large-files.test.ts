@@ -11,10 +11,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
-import { NodeLargeFiles } from '../../../../src/core/io/platform/linux/large-files.js';
-import type { LargeFile, LargeFiles } from '../../../../src/core/io/platform/ports/index.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { ended } from '../../../support/write-snapshot.js';
+import { NodeLargeFiles } from '../../../../src/core/io/platform/linux/large-files.ts';
+import type { LargeFile, LargeFiles } from '../../../../src/core/io/platform/ports/index.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { ended } from '../../../support/write-snapshot.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-large-'));
 let fileCount = 0;

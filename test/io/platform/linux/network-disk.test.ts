@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { networkDiskOf } from '../../../../src/core/io/platform/linux/network-disk.js';
+import { networkDiskOf } from '../../../../src/core/io/platform/linux/network-disk.ts';
 
 describe('a network disk', () => {
   it.each([

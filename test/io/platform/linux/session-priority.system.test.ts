@@ -4,8 +4,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { setLowPriority } from '../../../../src/core/io/platform/linux/session-priority.js';
-import { until } from '../../../support/until.js';
+import { setLowPriority } from '../../../../src/core/io/platform/linux/session-priority.ts';
+import { until } from '../../../support/until.ts';
 
 let child: ChildProcess;
 

@@ -2,10 +2,10 @@
 
 import { expect, it } from 'vitest';
 
-import { Database } from '../../../../src/core/logic/kv/redis/database.js';
-import type { StoredKey } from '../../../../src/core/logic/kv/redis/directory/key-directory.js';
-import type { RedisEntry } from '../../../../src/core/logic/kv/redis/directory/record.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import { Database } from '../../../../src/core/logic/kv/redis/database.ts';
+import type { StoredKey } from '../../../../src/core/logic/kv/redis/directory/key-directory.ts';
+import type { RedisEntry } from '../../../../src/core/logic/kv/redis/directory/record.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
 
 function textOf(key: StoredKey | RedisEntry | undefined): string | undefined {
   if (key === undefined) return undefined;

@@ -2,20 +2,20 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Page } from '../../../../src/core/logic/kv/redis/collections/collection.js';
-import { DeferredSortedSet } from '../../../../src/core/logic/kv/redis/collections/deferred-sorted-set.js';
+import type { Page } from '../../../../src/core/logic/kv/redis/collections/collection.ts';
+import { DeferredSortedSet } from '../../../../src/core/logic/kv/redis/collections/deferred-sorted-set.ts';
 import type {
   CollectionOf,
   CollectionType,
   Edit,
-} from '../../../../src/core/logic/kv/redis/model/effect.js';
+} from '../../../../src/core/logic/kv/redis/model/effect.ts';
 import {
   applyEdit,
   createCollection,
   patched,
-} from '../../../../src/core/logic/kv/redis/model/values.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../../support/sweep.js';
+} from '../../../../src/core/logic/kv/redis/model/values.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../../support/sweep.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 1, whole: 30 }) }, (_, seed) => seed);
 

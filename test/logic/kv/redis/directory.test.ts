@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
 
-import { compareNamed } from '../../../../src/core/logic/kv/redis/collections/name-index.js';
-import { FrozenKeys } from '../../../../src/core/logic/kv/redis/directory/frozen-keys.js';
+import { compareNamed } from '../../../../src/core/logic/kv/redis/collections/name-index.ts';
+import { FrozenKeys } from '../../../../src/core/logic/kv/redis/directory/frozen-keys.ts';
 import {
   KeyDirectory,
   type StoredKey,
-} from '../../../../src/core/logic/kv/redis/directory/key-directory.js';
+} from '../../../../src/core/logic/kv/redis/directory/key-directory.ts';
 import {
   entryOfRecord,
   keyOfRecord,
   type StoredEntry,
-} from '../../../../src/core/logic/kv/redis/directory/record.js';
-import { createCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
-import { ValueBuffer } from '../../../../src/core/logic/kv/table/value-buffer.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../../support/sweep.js';
+} from '../../../../src/core/logic/kv/redis/directory/record.ts';
+import { createCollection } from '../../../../src/core/logic/kv/redis/model/values.ts';
+import { ValueBuffer } from '../../../../src/core/logic/kv/table/value-buffer.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../../support/sweep.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 3, whole: 40 }) }, (_, seed) => seed);
 

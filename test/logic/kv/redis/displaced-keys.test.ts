@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { add, set } from './redis-state.js';
-import { EXCHANGE, STAGING, stateAt, watched } from './table-swap-scenarios.js';
+import { add, set } from './redis-state.ts';
+import { EXCHANGE, STAGING, stateAt, watched } from './table-swap-scenarios.ts';
 
 describe.each([7, 8])('W11: at feature level %i', (level) => {
   it.each(['', 'a'])(

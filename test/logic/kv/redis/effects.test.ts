@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 
-import { DecodeFailure } from '../../../../src/core/base/codec/decode-failure.js';
-import { MAX_EXPIRED_PER_ENTRY } from '../../../../src/core/logic/kv/model/format-constants.js';
-import { NO_OBSERVER } from '../../../../src/core/logic/kv/state-observer.js';
-import { readEffects } from '../../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { usageOf } from '../../../../src/core/logic/kv/redis/model/values.js';
-import { MAX_REDIS_VALUE_BYTES } from '../../../../src/core/logic/kv/model/format-constants.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { add, encodeEffects, expire, randomEffect, RedisState, set } from './redis-state.js';
-import { valueOfStored } from '../../../../src/core/logic/kv/model/paged-string.js';
+import { DecodeFailure } from '../../../../src/core/base/codec/decode-failure.ts';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../../src/core/logic/kv/model/format-constants.ts';
+import { NO_OBSERVER } from '../../../../src/core/logic/kv/state-observer.ts';
+import { readEffects } from '../../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { usageOf } from '../../../../src/core/logic/kv/redis/model/values.ts';
+import { MAX_REDIS_VALUE_BYTES } from '../../../../src/core/logic/kv/model/format-constants.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { add, encodeEffects, expire, randomEffect, RedisState, set } from './redis-state.ts';
+import { valueOfStored } from '../../../../src/core/logic/kv/model/paged-string.ts';
 
 function observed(): { state: RedisState; events: string[] } {
   const state = new RedisState();

@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 
-import { REDIS_SLICE_EFFECTS } from '../../../../src/core/base/limits/redis-execution.js';
-import { stagingOf } from '../../../../src/core/logic/kv/redis/replacement.js';
-import { encodeEffects, RedisState, set } from './redis-state.js';
+import { REDIS_SLICE_EFFECTS } from '../../../../src/core/base/limits/redis-execution.ts';
+import { stagingOf } from '../../../../src/core/logic/kv/redis/replacement.ts';
+import { encodeEffects, RedisState, set } from './redis-state.ts';
 
 const KEY_COUNT = 5_000;
 

@@ -5,7 +5,7 @@ import {
   hashOfName,
   nameOf,
   pageOf,
-} from '../../../../src/core/logic/kv/redis/collections/name-index.js';
+} from '../../../../src/core/logic/kv/redis/collections/name-index.ts';
 
 const NAMES = ['', 'a', 'bull:queue:1', '\xff\0'];
 

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
 
-import { ItemBatch } from '../../../../src/core/logic/kv/redis/collections/item-batch.js';
+import { ItemBatch } from '../../../../src/core/logic/kv/redis/collections/item-batch.ts';
 import {
   isSmall,
   itemOf,
   LeafFormat,
   type Item,
-} from '../../../../src/core/logic/kv/redis/collections/leaf.js';
-import { PackedTree } from '../../../../src/core/logic/kv/redis/collections/packed-tree.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../../support/sweep.js';
+} from '../../../../src/core/logic/kv/redis/collections/leaf.ts';
+import { PackedTree } from '../../../../src/core/logic/kv/redis/collections/packed-tree.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../../support/sweep.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 30 }) }, (_, seed) => seed);
 const FIELDS = new LeafFormat({ hasValue: true, hasScore: true, hasHash: true });

@@ -1,20 +1,20 @@
 /** A state machine at feature level 4, to which a test applies effects. */
 
-import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.js';
-import { splitPart, type FrozenState } from '../../../../src/core/logic/kv/frozen-state.js';
-import { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.js';
-import { REDIS_LEVEL } from '../../../../src/core/logic/kv/model/format-constants.js';
-import type { Command, CommandReply } from '../../../../src/core/logic/kv/operations/command.js';
-import { writeEffect } from '../../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { packEntry } from '../../../../src/core/logic/kv/redis/stream/entry.js';
-import { idOf } from '../../../../src/core/logic/kv/redis/stream/id.js';
-import type { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.ts';
+import { splitPart, type FrozenState } from '../../../../src/core/logic/kv/frozen-state.ts';
+import { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.ts';
+import { REDIS_LEVEL } from '../../../../src/core/logic/kv/model/format-constants.ts';
+import type { Command, CommandReply } from '../../../../src/core/logic/kv/operations/command.ts';
+import { writeEffect } from '../../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { packEntry } from '../../../../src/core/logic/kv/redis/stream/entry.ts';
+import { idOf } from '../../../../src/core/logic/kv/redis/stream/id.ts';
+import type { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
 import {
   SnapshotDecoder,
   SnapshotEncoder,
-} from '../../../../src/core/logic/wire/snapshot-codec.js';
-import { isCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
+} from '../../../../src/core/logic/wire/snapshot-codec.ts';
+import { isCollection } from '../../../../src/core/logic/kv/redis/model/values.ts';
 
 const SESSION_ID = 2;
 

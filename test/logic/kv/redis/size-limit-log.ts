@@ -1,11 +1,11 @@
 /** A seeded log that keeps collections near the sizes at which they change their form. */
 
-import { FLAT_HASH } from '../../../../src/core/logic/kv/redis/collections/hash.js';
-import { itemOf } from '../../../../src/core/logic/kv/redis/collections/leaf.js';
-import { LIST } from '../../../../src/core/logic/kv/redis/collections/list.js';
-import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { idOf } from '../../../../src/core/logic/kv/redis/stream/id.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import { FLAT_HASH } from '../../../../src/core/logic/kv/redis/collections/hash.ts';
+import { itemOf } from '../../../../src/core/logic/kv/redis/collections/leaf.ts';
+import { LIST } from '../../../../src/core/logic/kv/redis/collections/list.ts';
+import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { idOf } from '../../../../src/core/logic/kv/redis/stream/id.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
 
 const TYPES = ['hash', 'expiring', 'set', 'zset', 'list', 'stream'] as const;
 type Type = (typeof TYPES)[number];

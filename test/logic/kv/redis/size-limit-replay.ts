@@ -2,12 +2,12 @@
 
 import { createHash } from 'node:crypto';
 
-import type { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.js';
-import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { isString } from '../../../../src/core/logic/kv/redis/model/values.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { chunksOf, encodeEffects, loadChunks, RedisState } from './redis-state.js';
-import { sizeLimitLog } from './size-limit-log.js';
+import type { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.ts';
+import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { isString } from '../../../../src/core/logic/kv/redis/model/values.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { chunksOf, encodeEffects, loadChunks, RedisState } from './redis-state.ts';
+import { sizeLimitLog } from './size-limit-log.ts';
 
 export type Node = 'undisturbed' | 'read often' | 'restarted often';
 

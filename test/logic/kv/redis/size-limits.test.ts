@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Hash } from '../../../../src/core/logic/kv/redis/collections/collection.js';
-import { hashOfName } from '../../../../src/core/logic/kv/redis/collections/name-index.js';
-import type { Edit } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { applyEdit, createCollection } from '../../../../src/core/logic/kv/redis/model/values.js';
-import { sweep } from '../../../support/sweep.js';
-import { COLLIDING_NAMES } from './size-limit-log.js';
-import { fingerprintOf } from './size-limit-replay.js';
+import type { Hash } from '../../../../src/core/logic/kv/redis/collections/collection.ts';
+import { hashOfName } from '../../../../src/core/logic/kv/redis/collections/name-index.ts';
+import type { Edit } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { applyEdit, createCollection } from '../../../../src/core/logic/kv/redis/model/values.ts';
+import { sweep } from '../../../support/sweep.ts';
+import { COLLIDING_NAMES } from './size-limit-log.ts';
+import { fingerprintOf } from './size-limit-replay.ts';
 
 /** `fingerprintOf` returned these for the first seeds with the source of 0.10.0. */
 const FINGERPRINTS_OF_0_10 = [

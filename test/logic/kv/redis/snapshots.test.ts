@@ -1,25 +1,25 @@
 import { expect, it } from 'vitest';
 
-import { RestoredState } from '../../../../src/core/tools/backup/restored-state.js';
+import { RestoredState } from '../../../../src/core/tools/backup/restored-state.ts';
 import {
   MAX_REDIS_ENTRY_BYTES,
   REPLIES_DATABASE,
   SETTINGS_DATABASE,
-} from '../../../../src/core/logic/kv/model/format-constants.js';
-import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { POLICIES_SETTING, policiesOf } from '../../../../src/core/logic/kv/redis/eviction.js';
-import { storedSetting } from '../../../../src/core/logic/kv/redis/settings.js';
-import { MAX_VALUE_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../../../src/core/base/limits.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+} from '../../../../src/core/logic/kv/model/format-constants.ts';
+import type { Edit, Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { POLICIES_SETTING, policiesOf } from '../../../../src/core/logic/kv/redis/eviction.ts';
+import { storedSetting } from '../../../../src/core/logic/kv/redis/settings.ts';
+import { MAX_VALUE_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../../../src/core/base/limits.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
 import {
   encodeRelay,
   decodeRelay,
   FrameReader,
   isRelayFrameKind,
-} from '../../../../src/core/logic/wire/index.js';
-import { decodeChunk } from '../../../../src/core/logic/wire/snapshot-codec.js';
-import { sweep } from '../../../support/sweep.js';
-import { add, chunksOf, expire, loadChunks, randomEffect, RedisState, set } from './redis-state.js';
+} from '../../../../src/core/logic/wire/index.ts';
+import { decodeChunk } from '../../../../src/core/logic/wire/snapshot-codec.ts';
+import { sweep } from '../../../support/sweep.ts';
+import { add, chunksOf, expire, loadChunks, randomEffect, RedisState, set } from './redis-state.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 50 }) }, (_, seed) => seed);
 

@@ -2,15 +2,15 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.js';
-import { readEffects, writeEffect } from '../../../../src/core/logic/kv/redis/effect-codec.js';
-import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import type { StreamEdit } from '../../../../src/core/logic/kv/redis/stream/edit.js';
+import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.ts';
+import { readEffects, writeEffect } from '../../../../src/core/logic/kv/redis/effect-codec.ts';
+import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import type { StreamEdit } from '../../../../src/core/logic/kv/redis/stream/edit.ts';
 import {
   idOfEntry,
   itemsOfEntry,
   packEntry,
-} from '../../../../src/core/logic/kv/redis/stream/entry.js';
+} from '../../../../src/core/logic/kv/redis/stream/entry.ts';
 import {
   MAX_ID,
   MIN_ID,
@@ -18,10 +18,10 @@ import {
   idOf,
   nextId,
   previousId,
-} from '../../../../src/core/logic/kv/redis/stream/id.js';
-import { Stream } from '../../../../src/core/logic/kv/redis/stream/stream.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../../support/sweep.js';
+} from '../../../../src/core/logic/kv/redis/stream/id.ts';
+import { Stream } from '../../../../src/core/logic/kv/redis/stream/stream.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../../support/sweep.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 40 }) }, (_, seed) => seed);
 const NAMES = ['', 'a', 'ab', '\xff'];

@@ -2,20 +2,20 @@
 
 import assert from 'node:assert/strict';
 
-import type { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.js';
-import { decodeChanges } from '../../../../src/core/logic/kv/model/change.js';
-import { REPLACEMENT_DATABASE } from '../../../../src/core/logic/kv/model/format-constants.js';
-import { valueOfStored } from '../../../../src/core/logic/kv/model/paged-string.js';
+import type { KvStateMachine } from '../../../../src/core/logic/kv/kv-state-machine.ts';
+import { decodeChanges } from '../../../../src/core/logic/kv/model/change.ts';
+import { REPLACEMENT_DATABASE } from '../../../../src/core/logic/kv/model/format-constants.ts';
+import { valueOfStored } from '../../../../src/core/logic/kv/model/paged-string.ts';
 import {
   ownEffects,
   type SlicedCommand,
-} from '../../../../src/core/logic/kv/operations/command.js';
-import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.js';
-import { bytesOfValue } from '../../../../src/core/logic/kv/redis/native-keys.js';
-import { stagingOf } from '../../../../src/core/logic/kv/redis/replacement.js';
-import { NO_OBSERVER } from '../../../../src/core/logic/kv/state-observer.js';
-import { NativePolls } from '../../../../src/core/runtime/replica/watch/native-polls.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+} from '../../../../src/core/logic/kv/operations/command.ts';
+import type { Effect } from '../../../../src/core/logic/kv/redis/model/effect.ts';
+import { bytesOfValue } from '../../../../src/core/logic/kv/redis/native-keys.ts';
+import { stagingOf } from '../../../../src/core/logic/kv/redis/replacement.ts';
+import { NO_OBSERVER } from '../../../../src/core/logic/kv/state-observer.ts';
+import { NativePolls } from '../../../../src/core/runtime/replica/watch/native-polls.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
 import {
   add,
   chunksOf,
@@ -24,7 +24,7 @@ import {
   loadChunks,
   RedisState,
   set,
-} from './redis-state.js';
+} from './redis-state.ts';
 
 export const STAGING = stagingOf(0);
 export const FLUSH: Effect = { kind: 'clear', db: 0, hasNative: true };

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { decodeCommand } from '../../../../src/core/logic/kv/operations/command-codec.js';
-import { Rows } from '../../../../src/core/logic/kv/table/rows.js';
-import { decodeChunk } from '../../../../src/core/logic/wire/snapshot-codec.js';
-import { ROOT } from '../../../style/sources.js';
-import { sweep } from '../../../support/sweep.js';
-import { chunksOf, expire, loadChunks, set } from './redis-state.js';
-import * as scenarios from './table-swap-scenarios.js';
+import { decodeCommand } from '../../../../src/core/logic/kv/operations/command-codec.ts';
+import { Rows } from '../../../../src/core/logic/kv/table/rows.ts';
+import { decodeChunk } from '../../../../src/core/logic/wire/snapshot-codec.ts';
+import { ROOT } from '../../../style/sources.ts';
+import { sweep } from '../../../support/sweep.ts';
+import { chunksOf, expire, loadChunks, set } from './redis-state.ts';
+import * as scenarios from './table-swap-scenarios.ts';
 
 const { EXCHANGE, FLUSH, sessions, STAGING, stateAt, watched } = scenarios;
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 40 }) }, (_, seed) => seed);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { Tree } from '../../../../src/core/logic/kv/redis/stream/tree.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { sweep } from '../../../support/sweep.js';
+import { Tree } from '../../../../src/core/logic/kv/redis/stream/tree.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { sweep } from '../../../support/sweep.ts';
 
 const SEEDS = Array.from({ length: sweep({ part: 2, whole: 40 }) }, (_, seed) => seed);
 const weigh = (item: number): number => item % 7;

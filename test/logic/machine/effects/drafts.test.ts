@@ -5,10 +5,10 @@ import { deserialize, serialize } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 
-import { encodeData } from '../../../../src/core/logic/machine/data-codec.js';
-import { readOnlyView } from '../../../../src/core/logic/machine/read-only-view.js';
-import { Nodes, scripted } from './nodes.js';
-import { dump, Temporal } from './random-commands.js';
+import { encodeData } from '../../../../src/core/logic/machine/data-codec.ts';
+import { readOnlyView } from '../../../../src/core/logic/machine/read-only-view.ts';
+import { Nodes, scripted } from './nodes.ts';
+import { dump, Temporal } from './random-commands.ts';
 
 const LARGE = 100;
 

@@ -2,11 +2,11 @@
 
 import { expect, it } from 'vitest';
 
-import { encodeData } from '../../../../src/core/logic/machine/data-codec.js';
-import { readOnlyView } from '../../../../src/core/logic/machine/read-only-view.js';
-import { sweep } from '../../../support/sweep.js';
-import { Nodes } from './nodes.js';
-import { applyRandom, drawsOf, dump, randomState } from './random-commands.js';
+import { encodeData } from '../../../../src/core/logic/machine/data-codec.ts';
+import { readOnlyView } from '../../../../src/core/logic/machine/read-only-view.ts';
+import { sweep } from '../../../support/sweep.ts';
+import { Nodes } from './nodes.ts';
+import { applyRandom, drawsOf, dump, randomState } from './random-commands.ts';
 
 const SEED_COUNT = sweep({ part: 12, whole: 500 });
 const BATCH_COUNT = 15;

@@ -1,8 +1,8 @@
 /** A leader's dry run and a follower, connected by nothing but patches. */
 
-import { decodeData, encodeData } from '../../../../src/core/logic/machine/data-codec.js';
-import { EffectState } from '../../../../src/core/logic/machine/effects/effect-state.js';
-import type { AnyMachine, Machine } from '../../../../src/core/logic/machine/machine.js';
+import { decodeData, encodeData } from '../../../../src/core/logic/machine/data-codec.ts';
+import { EffectState } from '../../../../src/core/logic/machine/effects/effect-state.ts';
+import type { AnyMachine, Machine } from '../../../../src/core/logic/machine/machine.ts';
 
 export type Effect = ReturnType<EffectState['run']>;
 

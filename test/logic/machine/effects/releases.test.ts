@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { Nodes } from './nodes.js';
-import { drawsOf } from './random-commands.js';
+import { Nodes } from './nodes.ts';
+import { drawsOf } from './random-commands.ts';
 
 type Fields = Record<string, unknown>;
 

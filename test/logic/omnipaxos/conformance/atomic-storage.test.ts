@@ -5,8 +5,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
-import { acceptDecide, acceptSync, ballot, prepare, StepNode } from '../../../support/step-node.js';
+import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { acceptDecide, acceptSync, ballot, prepare, StepNode } from '../../../support/step-node.ts';
 
 const n = ballot(5, 1);
 

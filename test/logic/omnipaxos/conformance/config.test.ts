@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { OmniPaxosConfig } from '../../../../src/core/io/config/omnipaxos-config.js';
-import { MemoryStorage } from '../../../../src/core/io/storage/index.js';
+import { OmniPaxosConfig } from '../../../../src/core/io/config/omnipaxos-config.ts';
+import { MemoryStorage } from '../../../../src/core/io/storage/index.ts';
 
 const NESTED = `
 [cluster_config]

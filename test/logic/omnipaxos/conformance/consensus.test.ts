@@ -3,8 +3,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../../support/cluster.js';
-import { numbered } from '../../../support/scenarios.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../../support/cluster.ts';
+import { numbered } from '../../../support/scenarios.ts';
 
 describe('T2: 2000 proposals at node 1 before the nodes start', () => {
   test('all are decided by a majority, nothing else is, and all logs are prefixes', () => {

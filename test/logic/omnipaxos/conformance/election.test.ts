@@ -3,9 +3,9 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../../support/cluster.js';
-import { numbered } from '../../../support/scenarios.js';
-import { StepNode } from '../../../support/step-node.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../../support/cluster.ts';
+import { numbered } from '../../../support/scenarios.ts';
+import { StepNode } from '../../../support/step-node.ts';
 
 describe('T1: ten nodes, five leaders killed in turn', () => {
   test.each([1, 2, 3, 4, 5])('each leader differs from the one before (seed %i)', (seed) => {

@@ -4,8 +4,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, ELECTION_TIMEOUT_MS } from '../../../support/cluster.js';
-import { numbered } from '../../../support/scenarios.js';
+import { Cluster, ELECTION_TIMEOUT_MS } from '../../../support/cluster.ts';
+import { numbered } from '../../../support/scenarios.ts';
 
 const half = numbered('half', 50);
 const rest = numbered('rest', 50);

@@ -8,7 +8,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const MiB = 1024 * 1024;
 const n1 = ballot(1, 1);

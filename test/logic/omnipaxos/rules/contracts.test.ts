@@ -6,11 +6,11 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
-import { ReplicatedLog } from '../../../../src/core/logic/omnipaxos/log/replicated-log.js';
-import { plainStopSigns } from '../../../../src/core/logic/omnipaxos/model/stop-sign.js';
-import { ControlledStorage, Disk } from '../../../support/controlled-storage.js';
-import { ballot } from '../../../support/step-node.js';
+import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { ReplicatedLog } from '../../../../src/core/logic/omnipaxos/log/replicated-log.ts';
+import { plainStopSigns } from '../../../../src/core/logic/omnipaxos/model/stop-sign.ts';
+import { ControlledStorage, Disk } from '../../../support/controlled-storage.ts';
+import { ballot } from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n5 = ballot(5, 3);

@@ -6,8 +6,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { MAX_INFLIGHT_BYTES } from '../../../../src/core/base/limits.js';
-import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { MAX_INFLIGHT_BYTES } from '../../../../src/core/base/limits.ts';
+import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   COMPARING,
   acceptDecide,
@@ -17,7 +17,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n5 = ballot(5, 3);

@@ -5,9 +5,9 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
-import { Disk } from '../../../support/controlled-storage.js';
-import { Invariants } from '../../../support/invariants.js';
+import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { Disk } from '../../../support/controlled-storage.ts';
+import { Invariants } from '../../../support/invariants.ts';
 import {
   acceptDecide,
   acceptSync,
@@ -18,7 +18,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);

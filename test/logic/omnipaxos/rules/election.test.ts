@@ -1,7 +1,7 @@
 /** Which server may lead, and when: A5, E1 to E6, H15, H21. */
 
 import { describe, expect, test } from 'vitest';
-import { compareBallots, ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { compareBallots, ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   ballot,
   ELECTION_TICKS,
@@ -9,7 +9,7 @@ import {
   prepare,
   StepNode,
   type BodyOf,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 

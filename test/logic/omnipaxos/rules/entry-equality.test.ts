@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { areEntriesEqual } from '../../../../src/core/logic/omnipaxos/model/entry-equality.js';
+import { areEntriesEqual } from '../../../../src/core/logic/omnipaxos/model/entry-equality.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 

@@ -4,7 +4,7 @@
  */
 
 import { beforeEach, describe, expect, test } from 'vitest';
-import { compareBallots, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { compareBallots, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   acceptDecide,
   ballot,
@@ -12,7 +12,7 @@ import {
   prepare,
   StepNode,
   type BodyOf,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 

@@ -1,7 +1,7 @@
 /** A leadership from takeover to end: the Prepare phase, H11, and the only event that ends it. */
 
 import { describe, expect, test } from 'vitest';
-import { compareBallots, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { compareBallots, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   acceptSync,
   ballot,
@@ -9,7 +9,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 describe('H11: a leader without its accept quorum', () => {
   function isolated() {

@@ -16,7 +16,7 @@ import {
   ELECTION_TICKS,
   RESEND_TICKS,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);

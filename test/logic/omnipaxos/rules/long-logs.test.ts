@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { checkMessageSize } from '../../../../src/core/tools/simulator/invariants/queue-limits.js';
+import { checkMessageSize } from '../../../../src/core/tools/simulator/invariants/queue-limits.ts';
 import {
   ballot,
   decidedEntries,
@@ -13,7 +13,7 @@ import {
   promise,
   RESEND_TICKS,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const MiB = 1024 * 1024;
 const sizeOf = () => MiB;

@@ -5,11 +5,11 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT } from '../../../../src/core/base/limits.js';
-import type { Configuration } from '../../../../src/core/base/membership.js';
-import { FIRST_N, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
-import { checkNextMembers } from '../../../../src/core/logic/omnipaxos/reconfiguration.js';
-import { textStopSigns } from '../../../support/changing-cluster.js';
+import { DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT } from '../../../../src/core/base/limits.ts';
+import type { Configuration } from '../../../../src/core/base/membership.ts';
+import { FIRST_N, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { checkNextMembers } from '../../../../src/core/logic/omnipaxos/reconfiguration.ts';
+import { textStopSigns } from '../../../support/changing-cluster.ts';
 import {
   acceptDecide,
   ballot,
@@ -20,7 +20,7 @@ import {
   RESEND_TICKS,
   StepNode,
   type StepNodeOptions,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 

@@ -1,9 +1,9 @@
 /** Half of the members narrow their configuration, and end it without the others: M18 to M20. */
 
 import { describe, expect, test } from 'vitest';
-import { textStopSigns } from '../../../support/changing-cluster.js';
-import { checkedTick } from '../../../support/checked-tick.js';
-import { acceptDecide, ballot, prepare, promise, StepNode } from '../../../support/step-node.js';
+import { textStopSigns } from '../../../support/changing-cluster.ts';
+import { checkedTick } from '../../../support/checked-tick.ts';
+import { acceptDecide, ballot, prepare, promise, StepNode } from '../../../support/step-node.ts';
 
 const LONG = 10_000;
 const old = ballot(1, 1);

@@ -4,14 +4,14 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { formatBallot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { formatBallot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   acceptSync,
   ballot,
   ELECTION_TICKS,
   prepare,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const MiB = 1024 * 1024;

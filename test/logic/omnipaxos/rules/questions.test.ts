@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   acceptDecide,
   acceptSync,
@@ -14,7 +14,7 @@ import {
   prepare,
   RESEND_TICKS,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);

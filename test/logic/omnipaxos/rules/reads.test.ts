@@ -3,8 +3,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
-import { ballot, ELECTION_TICKS, prepare, promise, StepNode } from '../../../support/step-node.js';
+import type { Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { ballot, ELECTION_TICKS, prepare, promise, StepNode } from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 

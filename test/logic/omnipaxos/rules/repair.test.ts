@@ -1,7 +1,7 @@
 /** H5: heartbeats repair the lost tail of a burst, and only as far as their content proves. */
 
 import { describe, expect, test } from 'vitest';
-import { ZERO_BALLOT, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { ZERO_BALLOT, type Ballot } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   acceptDecide,
   acceptSync,
@@ -12,7 +12,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n2 = ballot(2, 3);

@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.js';
+import { ZERO_BALLOT } from '../../../../src/core/logic/omnipaxos/model/ballot.ts';
 import {
   acceptSync,
   ballot,
@@ -14,7 +14,7 @@ import {
   promise,
   StepNode,
   type BodyOf,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 

@@ -7,8 +7,8 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import type { SnapshotInfo } from '../../../../src/core/logic/omnipaxos/model/messages.js';
-import { numbered } from '../../../support/scenarios.js';
+import type { SnapshotInfo } from '../../../../src/core/logic/omnipaxos/model/messages.ts';
+import { numbered } from '../../../support/scenarios.ts';
 import {
   acceptDecide,
   ballot,
@@ -17,7 +17,7 @@ import {
   promise,
   StepNode,
   type BodyOf,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const n5 = ballot(5, 3);

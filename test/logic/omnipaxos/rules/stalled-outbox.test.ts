@@ -8,7 +8,7 @@ import {
   prepare,
   RESEND_TICKS,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 it('a candidate sends each peer one Prepare after a stall', () => {
   const node = new StepNode({ flushes: 'whenTold' });

@@ -1,7 +1,7 @@
 /** R2: the size of the undecided entries is exact, however the log is truncated and decided. */
 
 import { describe, expect, test } from 'vitest';
-import { UndecidedSizes } from '../../../../src/core/logic/omnipaxos/log/undecided-sizes.js';
+import { UndecidedSizes } from '../../../../src/core/logic/omnipaxos/log/undecided-sizes.ts';
 
 function sizesOf(...sizes: number[]) {
   const undecided = new UndecidedSizes();

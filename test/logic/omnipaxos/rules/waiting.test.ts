@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from 'vitest';
-import { MAX_WAITING_READS } from '../../../../src/core/base/limits.js';
+import { MAX_WAITING_READS } from '../../../../src/core/base/limits.ts';
 import {
   acceptSync,
   ballot,
@@ -12,7 +12,7 @@ import {
   prepare,
   promise,
   StepNode,
-} from '../../../support/step-node.js';
+} from '../../../support/step-node.ts';
 
 const n1 = ballot(1, 1);
 const MiB = 1024 * 1024;

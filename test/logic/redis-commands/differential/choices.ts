@@ -1,7 +1,7 @@
 /** Seeded random arguments over a few keys, with edge cases and invalid ones among them. */
 
-import type { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import type { WireReply } from './exchange.js';
+import type { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import type { WireReply } from './exchange.ts';
 
 export type Command = readonly string[];
 

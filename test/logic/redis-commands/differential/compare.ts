@@ -1,11 +1,11 @@
 /** Sends the same commands to omnikv and to Redis, or to a recording of Redis, and compares the replies. */
 
-import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.js';
-import type { Command } from './choices.js';
-import type { Exchange, WireReply } from './exchange.js';
-import { differsOnlyInScores } from './normalizers.js';
-import { withRealRedis, type RedisVersion } from './real-redis.js';
-import { IS_RECORDING, readRecording, writeRecording } from './recording.js';
+import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.ts';
+import type { Command } from './choices.ts';
+import type { Exchange, WireReply } from './exchange.ts';
+import { differsOnlyInScores } from './normalizers.ts';
+import { withRealRedis, type RedisVersion } from './real-redis.ts';
+import { IS_RECORDING, readRecording, writeRecording } from './recording.ts';
 
 /** A test that controls omnikv's clock starts it here, so that the commands are generated only once. */
 export const FIXED_START_MS = 1_800_000_000_000;

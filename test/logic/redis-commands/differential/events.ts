@@ -1,10 +1,10 @@
 /** Exchanges that return the key-space events of each command in place of its reply. */
 
-import { HIDDEN } from '../../../../src/core/logic/redis-commands/batch/hidden-commands.js';
-import type { LocalRedis } from '../local-redis.js';
-import type { Command } from './choices.js';
-import { SocketExchange, type Exchange, type WireReply } from './exchange.js';
-import { localExchange } from './local-exchange.js';
+import { HIDDEN } from '../../../../src/core/logic/redis-commands/batch/hidden-commands.ts';
+import type { LocalRedis } from '../local-redis.ts';
+import type { Command } from './choices.ts';
+import { SocketExchange, type Exchange, type WireReply } from './exchange.ts';
+import { localExchange } from './local-exchange.ts';
 
 const FLAGS = 'EAn';
 const CHANNEL = /^\$__keyevent@(\d+)__:(.*)$/;

@@ -2,8 +2,8 @@
 
 import { connect, type Socket } from 'node:net';
 
-import type { Arguments } from '../../../../src/core/logic/redis-commands/model/command.js';
-import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.js';
+import type { Arguments } from '../../../../src/core/logic/redis-commands/model/command.ts';
+import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.ts';
 
 /** A reply as it was on the wire: its type byte and text, or a header followed by the elements. */
 export type WireReply = string | WireReply[];

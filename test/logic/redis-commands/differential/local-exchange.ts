@@ -1,10 +1,10 @@
 /** Gives a `LocalRedis` as much of a connection's state as the random commands need. */
 
-import { findCommand } from '../../../../src/core/logic/redis-commands/commands/table.js';
-import { checkSignature } from '../../../../src/core/logic/redis-commands/model/signature.js';
-import type { LocalRedis } from '../local-redis.js';
-import type { Command } from './choices.js';
-import { parseReplies, type Exchange } from './exchange.js';
+import { findCommand } from '../../../../src/core/logic/redis-commands/commands/table.ts';
+import { checkSignature } from '../../../../src/core/logic/redis-commands/model/signature.ts';
+import type { LocalRedis } from '../local-redis.ts';
+import type { Command } from './choices.ts';
+import { parseReplies, type Exchange } from './exchange.ts';
 
 /** After WATCH, any effect aborts the next EXEC, as if the client watched all keys. */
 export function localExchange(local: LocalRedis): Exchange {

@@ -1,7 +1,7 @@
 /** Common ways to compare replies that are unordered or random. */
 
-import { formatDouble } from '../../../../src/core/logic/redis-commands/model/double.js';
-import type { WireReply } from './exchange.js';
+import { formatDouble } from '../../../../src/core/logic/redis-commands/model/double.ts';
+import type { WireReply } from './exchange.ts';
 
 /** Sorts the elements of an aggregate, in groups of `width`. */
 export function unordered(reply: WireReply, width = 1): WireReply {

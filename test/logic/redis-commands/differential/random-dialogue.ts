@@ -1,10 +1,10 @@
 /** Seeded random commands, in batches that each end with a dump of all keys. */
 
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { Choices, KEYS, type Command, type Generator } from './choices.js';
-import type { Dialogue } from './compare.js';
-import type { WireReply } from './exchange.js';
-import { GENERATORS } from './generators/index.js';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { Choices, KEYS, type Command, type Generator } from './choices.ts';
+import type { Dialogue } from './compare.ts';
+import type { WireReply } from './exchange.ts';
+import { GENERATORS } from './generators/index.ts';
 
 const STEPS_PER_BATCH = 200;
 

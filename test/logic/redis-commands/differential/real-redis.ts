@@ -7,9 +7,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 
-import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.js';
-import { untilListening } from '../../../support/until.js';
-import { SocketExchange, type Exchange } from './exchange.js';
+import type { ProtocolVersion } from '../../../../src/core/logic/redis-commands/model/reply.ts';
+import { untilListening } from '../../../support/until.ts';
+import { SocketExchange, type Exchange } from './exchange.ts';
 
 /**
  * omnikv words errors as 7.0 does. Whatever is newer than 7.2 follows 8, or Valkey 9

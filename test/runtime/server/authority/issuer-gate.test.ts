@@ -2,16 +2,16 @@
 
 import { beforeEach, expect, it } from 'vitest';
 
-import type { Caller } from '../../../../src/core/base/identity.js';
-import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.js';
-import { decodeAll } from '../../../../src/core/base/codec/decoded.js';
-import { executeAccess } from '../../../../src/core/logic/kv/execute/execute-access.js';
-import { grantsBehind } from '../../../../src/core/logic/kv/execute/execute-authority.js';
-import { accessStateField, NO_ACCESS } from '../../../../src/core/logic/kv/model/access.js';
-import type { AccessChange } from '../../../../src/core/logic/kv/operations/access.js';
-import type { AuthorityStep } from '../../../../src/core/logic/kv/operations/authority.js';
-import { IssuerGate } from '../../../../src/core/runtime/server/authority/issuer-gate.js';
-import { authorityNumber, CLUSTER_ID } from './model-node.js';
+import type { Caller } from '../../../../src/core/base/identity.ts';
+import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.ts';
+import { decodeAll } from '../../../../src/core/base/codec/decoded.ts';
+import { executeAccess } from '../../../../src/core/logic/kv/execute/execute-access.ts';
+import { grantsBehind } from '../../../../src/core/logic/kv/execute/execute-authority.ts';
+import { accessStateField, NO_ACCESS } from '../../../../src/core/logic/kv/model/access.ts';
+import type { AccessChange } from '../../../../src/core/logic/kv/operations/access.ts';
+import type { AuthorityStep } from '../../../../src/core/logic/kv/operations/authority.ts';
+import { IssuerGate } from '../../../../src/core/runtime/server/authority/issuer-gate.ts';
+import { authorityNumber, CLUSTER_ID } from './model-node.ts';
 
 const [OLD, NEW] = [authorityNumber(1), authorityNumber(2)];
 const KEY = 'a'.repeat(64);

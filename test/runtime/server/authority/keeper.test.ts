@@ -2,10 +2,10 @@ import { setImmediate as settled } from 'node:timers/promises';
 
 import { expect, it } from 'vitest';
 
-import { NO_ACCESS } from '../../../../src/core/logic/kv/model/access.js';
-import { NEVER_ROTATED } from '../../../../src/core/logic/kv/model/authority.js';
-import { ModelHost } from './model-host.js';
-import { authorityNumber, keyOf, LAYOUT, ModelNode } from './model-node.js';
+import { NO_ACCESS } from '../../../../src/core/logic/kv/model/access.ts';
+import { NEVER_ROTATED } from '../../../../src/core/logic/kv/model/authority.ts';
+import { ModelHost } from './model-host.ts';
+import { authorityNumber, keyOf, LAYOUT, ModelNode } from './model-node.ts';
 
 it('stops reporting a problem once a confirmation whose reply was lost has taken effect', async () => {
   const current = authorityNumber(1);

@@ -2,10 +2,10 @@
 
 import { ok } from 'node:assert';
 
-import type { AccessState } from '../../../../src/core/logic/kv/model/access.js';
-import { presentedIn } from '../../../../src/core/logic/kv/model/authority.js';
-import { isRetired } from '../../../../src/core/runtime/server/authority/issuer-gate.js';
-import type { ModelHost } from './model-host.js';
+import type { AccessState } from '../../../../src/core/logic/kv/model/access.ts';
+import { presentedIn } from '../../../../src/core/logic/kv/model/authority.ts';
+import { isRetired } from '../../../../src/core/runtime/server/authority/issuer-gate.ts';
+import type { ModelHost } from './model-host.ts';
 import {
   authorityNumber,
   authorityOfKey,
@@ -15,7 +15,7 @@ import {
   namesIn,
   type End,
   type ModelNode,
-} from './model-node.js';
+} from './model-node.ts';
 
 export interface ModelClient extends End {
   readonly serial: number;

@@ -2,8 +2,8 @@
 
 import { dirname } from 'node:path';
 
-import type { FileHandle, FileSystem } from '../../../../src/core/io/platform/ports/index.js';
-import type { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
+import type { FileHandle, FileSystem } from '../../../../src/core/io/platform/ports/index.ts';
+import type { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
 
 interface File {
   text: string;

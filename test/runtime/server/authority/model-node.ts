@@ -3,14 +3,14 @@
  * Certificates and keys are plain names, and the world decides when each asynchronous call ends.
  */
 
-import { AuthorityDirectory } from '../../../../src/core/io/certificates/authority-directory.js';
-import type { Logger } from '../../../../src/core/io/platform/ports/index.js';
-import type { AccessState } from '../../../../src/core/logic/kv/model/access.js';
-import type { PublicAuthority } from '../../../../src/core/logic/kv/model/authority.js';
-import type { AuthorityStep } from '../../../../src/core/logic/kv/operations/authority.js';
-import { AuthorityKeeper } from '../../../../src/core/runtime/server/authority/authority-keeper.js';
-import { KeyService } from '../../../../src/core/runtime/server/authority/key-service.js';
-import type { ModelHost } from './model-host.js';
+import { AuthorityDirectory } from '../../../../src/core/io/certificates/authority-directory.ts';
+import type { Logger } from '../../../../src/core/io/platform/ports/index.ts';
+import type { AccessState } from '../../../../src/core/logic/kv/model/access.ts';
+import type { PublicAuthority } from '../../../../src/core/logic/kv/model/authority.ts';
+import type { AuthorityStep } from '../../../../src/core/logic/kv/operations/authority.ts';
+import { AuthorityKeeper } from '../../../../src/core/runtime/server/authority/authority-keeper.ts';
+import { KeyService } from '../../../../src/core/runtime/server/authority/key-service.ts';
+import type { ModelHost } from './model-host.ts';
 
 export const CLUSTER_ID = 'c'.repeat(32);
 export const LAYOUT = { authorityFile: '/tls/ca.pem', authorityKeyFile: '/tls/ca.key' };

@@ -13,15 +13,15 @@ import { setImmediate as settled } from 'node:timers/promises';
 import {
   afterStopSign,
   executeAccess,
-} from '../../../../src/core/logic/kv/execute/execute-access.js';
-import { AssertionError } from '../../../../src/core/base/assert.js';
-import { NO_ACCESS, type Offer } from '../../../../src/core/logic/kv/model/access.js';
-import { trustedIn } from '../../../../src/core/logic/kv/model/authority.js';
-import type { AccessChange } from '../../../../src/core/logic/kv/operations/access.js';
-import type { AuthorityStep } from '../../../../src/core/logic/kv/operations/authority.js';
-import { Prng } from '../../../../src/core/tools/simulator/base/prng.js';
-import { checkClient, ModelChecks, type ModelClient } from './model-checks.js';
-import { ModelHost } from './model-host.js';
+} from '../../../../src/core/logic/kv/execute/execute-access.ts';
+import { AssertionError } from '../../../../src/core/base/assert.ts';
+import { NO_ACCESS, type Offer } from '../../../../src/core/logic/kv/model/access.ts';
+import { trustedIn } from '../../../../src/core/logic/kv/model/authority.ts';
+import type { AccessChange } from '../../../../src/core/logic/kv/operations/access.ts';
+import type { AuthorityStep } from '../../../../src/core/logic/kv/operations/authority.ts';
+import { Prng } from '../../../../src/core/tools/simulator/base/prng.ts';
+import { checkClient, ModelChecks, type ModelClient } from './model-checks.ts';
+import { ModelHost } from './model-host.ts';
 import {
   authorityNumber,
   authorityOfKey,
@@ -30,7 +30,7 @@ import {
   LAYOUT,
   ModelNode,
   type Surroundings,
-} from './model-node.js';
+} from './model-node.ts';
 
 const FAULTY_STEPS = 1_200;
 const MAX_CALM_STEPS = 20_000;

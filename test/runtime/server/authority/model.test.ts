@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { sweep } from '../../../support/sweep.js';
-import { runRotations } from './model-world.js';
+import { sweep } from '../../../support/sweep.ts';
+import { runRotations } from './model-world.ts';
 
 const SEEDS = sweep({ part: 30, whole: 1_500 });
 

@@ -12,14 +12,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { encodeAddressesFile } from '../../../../src/core/io/config/addresses-file.js';
-import { ClusterLayout } from '../../../../src/core/io/config/cluster-layout.js';
-import { readDirectoryLinks } from '../../../../src/core/io/platform/node/directory-links.js';
-import { silentLogger } from '../../../../src/core/io/platform/node/file-logger.js';
-import { nodeFileSystem as fileSystem } from '../../../../src/core/io/platform/node/node-file-system.js';
-import { deleteKeysIfLast } from '../../../../src/core/runtime/server/authority/removed-host.js';
-import { toFailure } from '../../../../src/core/runtime/server/fatal.js';
-import { OmnikvError } from '../../../../src/core/base/errors.js';
+import { encodeAddressesFile } from '../../../../src/core/io/config/addresses-file.ts';
+import { ClusterLayout } from '../../../../src/core/io/config/cluster-layout.ts';
+import { readDirectoryLinks } from '../../../../src/core/io/platform/node/directory-links.ts';
+import { silentLogger } from '../../../../src/core/io/platform/node/file-logger.ts';
+import { nodeFileSystem as fileSystem } from '../../../../src/core/io/platform/node/node-file-system.ts';
+import { deleteKeysIfLast } from '../../../../src/core/runtime/server/authority/removed-host.ts';
+import { toFailure } from '../../../../src/core/runtime/server/fatal.ts';
+import { OmnikvError } from '../../../../src/core/base/errors.ts';
 
 /** A directory with these nodes, of which node 2 learns that it was removed. */
 function host(...pids: number[]) {

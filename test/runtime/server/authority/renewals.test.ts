@@ -2,18 +2,18 @@
 
 import { expect, it } from 'vitest';
 
-import { AUDIT_BURST_LINES, AUDIT_FAILURE_BURST_LINES } from '../../../../src/core/base/limits.js';
+import { AUDIT_BURST_LINES, AUDIT_FAILURE_BURST_LINES } from '../../../../src/core/base/limits.ts';
 import {
   createKey,
   keyIdOf,
   renewalRequestCodec,
-} from '../../../../src/core/io/certificates/index.js';
-import { AuditLog } from '../../../../src/core/io/platform/audit-log.js';
-import { offerByCertificate, PORT_SERVICES } from '../../../../src/core/io/port-services/index.js';
-import { LogThrottle } from '../../../../src/core/io/transport/log-throttle.js';
-import { NO_ACCESS, type AccessState } from '../../../../src/core/logic/kv/model/access.js';
-import { NEVER_ROTATED } from '../../../../src/core/logic/kv/model/authority.js';
-import { Renewals } from '../../../../src/core/runtime/server/authority/renewals.js';
+} from '../../../../src/core/io/certificates/index.ts';
+import { AuditLog } from '../../../../src/core/io/platform/audit-log.ts';
+import { offerByCertificate, PORT_SERVICES } from '../../../../src/core/io/port-services/index.ts';
+import { LogThrottle } from '../../../../src/core/io/transport/log-throttle.ts';
+import { NO_ACCESS, type AccessState } from '../../../../src/core/logic/kv/model/access.ts';
+import { NEVER_ROTATED } from '../../../../src/core/logic/kv/model/authority.ts';
+import { Renewals } from '../../../../src/core/runtime/server/authority/renewals.ts';
 
 const { publicKey } = createKey();
 const CLIENT = { serial: 5, role: 'reader', name: 'shop' } as const;

@@ -1,19 +1,19 @@
 /** Decides when the program's state is saved and restored, and how far the log is then compacted. */
 
-import { OmnikvError } from '../../../base/errors.js';
+import { OmnikvError } from '../../../base/errors.ts';
 import {
   DEFAULT_SNAPSHOT_ENTRIES,
   logBytesBetweenSnapshots,
   MAX_LIBRARY_SNAPSHOT_BYTES,
-} from '../../../base/limits.js';
-import { infoOf } from '../../../io/storage/own-snapshots.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Handshake } from './handshake.js';
-import { LogGrowth } from './log-growth.js';
-import type { ServerContext } from './server-context.js';
-import type { SnapshotSender } from './snapshot-sender.js';
-import type { StoredSnapshot } from './stored-snapshot.js';
-import { isTrim } from './trim-record.js';
+} from '../../../base/limits.ts';
+import { infoOf } from '../../../io/storage/own-snapshots.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Handshake } from './handshake.ts';
+import { LogGrowth } from './log-growth.ts';
+import type { ServerContext } from './server-context.ts';
+import type { SnapshotSender } from './snapshot-sender.ts';
+import type { StoredSnapshot } from './stored-snapshot.ts';
+import { isTrim } from './trim-record.ts';
 
 /** How your state becomes bytes, and back. Only `takeDecided` calls these synchronous functions. */
 export interface SnapshotOptions {

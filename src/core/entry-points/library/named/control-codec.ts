@@ -5,7 +5,7 @@
  *     from | kind | to | configuration id | the fields of the kind
  */
 
-import { decodeAll, type Decoded } from '../../../base/codec/decoded.js';
+import { decodeAll, type Decoded } from '../../../base/codec/decoded.ts';
 import {
   list,
   oneOf,
@@ -16,16 +16,16 @@ import {
   uint,
   type Field,
   type Fields,
-} from '../../../base/codec/fields.js';
-import { MAX_CLUSTER_NAME_BYTES, MAX_PEER_FRAME_BYTES, MAX_PID } from '../../../base/limits.js';
-import type { Configuration } from '../../../base/membership.js';
-import { beginFrame, endFrame, FRAME_KIND } from '../../../logic/wire/frame.js';
+} from '../../../base/codec/fields.ts';
+import { MAX_CLUSTER_NAME_BYTES, MAX_PEER_FRAME_BYTES, MAX_PID } from '../../../base/limits.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../../logic/wire/frame.ts';
 import {
   CHUNK_BYTES,
   type ControlBody,
   type ControlMessage,
   type ServerReport,
-} from './control-messages.js';
+} from './control-messages.ts';
 
 const kind = oneOf<ControlBody['kind']>(
   { hello: 64, helloReply: 65, snapshotRequest: 66, snapshotChunk: 67 },

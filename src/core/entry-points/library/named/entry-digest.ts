@@ -1,4 +1,4 @@
-import { crc32 } from '../../../base/codec/checksum.js';
+import { crc32 } from '../../../base/codec/checksum.ts';
 
 /** This bounds the work for a large entry, and ends the walk through a cyclic one. */
 const MAX_VALUES = 1_000;

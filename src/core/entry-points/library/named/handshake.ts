@@ -8,13 +8,13 @@
  * cluster can get their name one by one.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { differenceOf, type Configuration } from '../../../base/membership.js';
-import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Hello, HelloReply, ServerReport } from './control-messages.js';
-import { entryDigest } from './entry-digest.js';
-import { Peer } from './peer.js';
-import type { ServerContext } from './server-context.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { differenceOf, type Configuration } from '../../../base/membership.ts';
+import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Hello, HelloReply, ServerReport } from './control-messages.ts';
+import { entryDigest } from './entry-digest.ts';
+import { Peer } from './peer.ts';
+import type { ServerContext } from './server-context.ts';
 
 /** A peer that takes part in the protocol for this many rounds without a report has no name. */
 const UNNAMED_ROUNDS = 3;

@@ -1,5 +1,5 @@
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import type { ServerContext } from './server-context.js';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { ServerContext } from './server-context.ts';
 
 const PAGE_BYTES = 64 * 1024;
 

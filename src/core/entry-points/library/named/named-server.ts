@@ -1,16 +1,16 @@
 /** Connects the parts that the option `clusterName` adds to a server, and routes their messages. */
 
-import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
-import { AutoSnapshots, type SnapshotOptions } from './auto-snapshots.js';
-import type { ControlMessage } from './control-messages.js';
-import { Handshake } from './handshake.js';
-import type { ServerContext } from './server-context.js';
-import { SnapshotReceiver } from './snapshot-receiver.js';
-import { SnapshotSender } from './snapshot-sender.js';
-import { StoredSnapshot } from './stored-snapshot.js';
-import { isTrim } from './trim-record.js';
-import { Trimmer } from './trimmer.js';
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.ts';
+import { AutoSnapshots, type SnapshotOptions } from './auto-snapshots.ts';
+import type { ControlMessage } from './control-messages.ts';
+import { Handshake } from './handshake.ts';
+import type { ServerContext } from './server-context.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
+import { StoredSnapshot } from './stored-snapshot.ts';
+import { isTrim } from './trim-record.ts';
+import { Trimmer } from './trimmer.ts';
 
 /** The options with which servers exchange messages beside those of the protocol. */
 export interface ClusterOptions {

@@ -1,5 +1,5 @@
-import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { ServerReport } from './control-messages.js';
+import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { ServerReport } from './control-messages.ts';
 
 /** What this run of a server has learned about another pid. Nothing of it is stored. */
 export class Peer {

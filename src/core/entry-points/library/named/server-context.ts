@@ -1,8 +1,8 @@
-import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { StopSigns } from '../../../logic/omnipaxos/model/stop-sign.js';
-import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
-import type { ControlBody } from './control-messages.js';
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { StopSigns } from '../../../logic/omnipaxos/model/stop-sign.ts';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.ts';
+import type { ControlBody } from './control-messages.ts';
 
 /** What the parts of a library server share. */
 export interface ServerContext<T> {

@@ -3,15 +3,15 @@
  * The receiver asks for each chunk, so chunks may be lost, repeated or reordered.
  */
 
-import { MAX_LIBRARY_SNAPSHOT_BYTES } from '../../../base/limits.js';
-import { copyValue } from '../../../io/storage/format/copy-value.js';
-import { isSameSnapshot } from '../../../io/storage/own-snapshots.js';
-import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.js';
-import { CHUNK_BYTES, type SnapshotChunk } from './control-messages.js';
-import type { ServerContext } from './server-context.js';
-import type { StoredSnapshot } from './stored-snapshot.js';
-import { describeSnapshot } from './trim-record.js';
+import { MAX_LIBRARY_SNAPSHOT_BYTES } from '../../../base/limits.ts';
+import { copyValue } from '../../../io/storage/format/copy-value.ts';
+import { isSameSnapshot } from '../../../io/storage/own-snapshots.ts';
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { SnapshotOffer } from '../../../logic/omnipaxos/model/messages.ts';
+import { CHUNK_BYTES, type SnapshotChunk } from './control-messages.ts';
+import type { ServerContext } from './server-context.ts';
+import type { StoredSnapshot } from './stored-snapshot.ts';
+import { describeSnapshot } from './trim-record.ts';
 
 const MIN_WINDOW_CHUNKS = 2;
 const MAX_WINDOW_CHUNKS = 64;

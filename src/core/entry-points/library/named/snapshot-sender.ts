@@ -3,13 +3,13 @@
  * needs this one and the entries after it, or it would have to start again, possibly forever (X9).
  */
 
-import { MAX_LOG_BEHIND_SERVED_BYTES } from '../../../base/limits.js';
-import { copyValue } from '../../../io/storage/format/copy-value.js';
-import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import { CHUNK_BYTES, type SnapshotRequest } from './control-messages.js';
-import { LogGrowth } from './log-growth.js';
-import type { ServerContext } from './server-context.js';
-import type { StoredSnapshot } from './stored-snapshot.js';
+import { MAX_LOG_BEHIND_SERVED_BYTES } from '../../../base/limits.ts';
+import { copyValue } from '../../../io/storage/format/copy-value.ts';
+import type { LogIndex, Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import { CHUNK_BYTES, type SnapshotRequest } from './control-messages.ts';
+import { LogGrowth } from './log-growth.ts';
+import type { ServerContext } from './server-context.ts';
+import type { StoredSnapshot } from './stored-snapshot.ts';
 
 /** A receiver without progress is forgotten after this many election timeouts. */
 const HOLD_TIMEOUTS = 30;

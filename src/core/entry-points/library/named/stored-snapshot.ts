@@ -3,22 +3,22 @@
  * of a call takes effect in `tick`, so that a server changes only during its inputs (Z11).
  */
 
-import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
-import type { Configuration } from '../../../base/membership.js';
-import { copyBytes } from '../../../io/storage/format/copy-value.js';
-import { MemoryStorage } from '../../../io/storage/memory-storage.js';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import { copyBytes } from '../../../io/storage/format/copy-value.ts';
+import { MemoryStorage } from '../../../io/storage/memory-storage.ts';
 import {
   isSameSnapshot,
   keepsSnapshots,
   type SavedSnapshot,
   type StorageWithSnapshots,
-} from '../../../io/storage/own-snapshots.js';
-import { PersistentStorage } from '../../../io/storage/persistent-storage.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
-import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { ServerContext } from './server-context.js';
-import { configurationOfTrim, describeSnapshot, isTrim } from './trim-record.js';
+} from '../../../io/storage/own-snapshots.ts';
+import { PersistentStorage } from '../../../io/storage/persistent-storage.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.ts';
+import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { ServerContext } from './server-context.ts';
+import { configurationOfTrim, describeSnapshot, isTrim } from './trim-record.ts';
 
 /**
  * The configuration at a snapshot's index, or undefined if the members had never changed. A storage

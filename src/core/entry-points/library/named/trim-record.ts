@@ -3,10 +3,10 @@
  * begins. Its bytes are a marker and the JSON of `{ configuration }` at that index.
  */
 
-import type { Configuration } from '../../../base/membership.js';
-import { infoOf, type SavedSnapshot } from '../../../io/storage/own-snapshots.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
+import type { Configuration } from '../../../base/membership.ts';
+import { infoOf, type SavedSnapshot } from '../../../io/storage/own-snapshots.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.ts';
 
 const MARKER = Buffer.from('\xffomnikv trimmed log', 'latin1');
 /** An offer shows by this layout, "trim" in ASCII, that it holds no state. */

@@ -3,15 +3,15 @@
  * what the program on another server has not read.
  */
 
-import { assert } from '../../../base/assert.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Configuration } from '../../../base/membership.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { Handshake } from './handshake.js';
-import type { ServerContext } from './server-context.js';
-import type { StoredSnapshot } from './stored-snapshot.js';
-import { trimRecord } from './trim-record.js';
+import { assert } from '../../../base/assert.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { Handshake } from './handshake.ts';
+import type { ServerContext } from './server-context.ts';
+import type { StoredSnapshot } from './stored-snapshot.ts';
+import { trimRecord } from './trim-record.ts';
 
 /** A restarted server trims nothing for this many election timeouts, so that joiners can report. */
 const RESTART_TIMEOUTS = 5;

@@ -3,18 +3,18 @@
 import { AssertionError } from 'node:assert';
 import { inspect } from 'node:util';
 
-import { MemoryStorage } from '../../../io/storage/memory-storage.js';
-import type { StorageWithSnapshots } from '../../../io/storage/own-snapshots.js';
-import type { LogIndex, StoragePosition } from '../../../logic/omnipaxos/model/ballot.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import type { StopSigns } from '../../../logic/omnipaxos/model/stop-sign.js';
+import { MemoryStorage } from '../../../io/storage/memory-storage.ts';
+import type { StorageWithSnapshots } from '../../../io/storage/own-snapshots.ts';
+import type { LogIndex, StoragePosition } from '../../../logic/omnipaxos/model/ballot.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import type { StopSigns } from '../../../logic/omnipaxos/model/stop-sign.ts';
 import {
   storedStateOf,
   type Storage,
   type StorageBatch,
   type StorageOperation,
   type StoredState,
-} from '../../../logic/omnipaxos/model/storage-port.js';
+} from '../../../logic/omnipaxos/model/storage-port.ts';
 
 /** Tells `storageContract` how to create your storage and its entries. */
 export interface StorageContractOptions<T, S extends Storage<T> = Storage<T>> {

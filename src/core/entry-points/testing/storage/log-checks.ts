@@ -3,11 +3,11 @@
  * and the log after each step, so most checks only have to take the steps.
  */
 
-import type { Configuration, Membership } from '../../../base/membership.js';
-import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import { plainStopSigns } from '../../../logic/omnipaxos/model/stop-sign.js';
-import type { FlushOutcome } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { CheckedStorage } from './checked-storage.js';
+import type { Configuration, Membership } from '../../../base/membership.ts';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import { plainStopSigns } from '../../../logic/omnipaxos/model/stop-sign.ts';
+import type { FlushOutcome } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { CheckedStorage } from './checked-storage.ts';
 
 /** Checks by the name of their test. */
 export type Checks = Readonly<Record<string, <T>(log: CheckedStorage<T>) => void | Promise<void>>>;

@@ -1,9 +1,9 @@
 /** What a storage must do when its log is compacted, and with the snapshots if it keeps them. */
 
-import type { SavedSnapshot } from '../../../io/storage/own-snapshots.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import { show, type CheckedStorage } from './checked-storage.js';
-import { ballot, thrownBy, type Checks } from './log-checks.js';
+import type { SavedSnapshot } from '../../../io/storage/own-snapshots.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import { show, type CheckedStorage } from './checked-storage.ts';
+import { ballot, thrownBy, type Checks } from './log-checks.ts';
 
 /** These bytes are not valid UTF-8, so they do not survive a text column. */
 function bytesOf(length: number): Uint8Array {

@@ -4,12 +4,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { OmnikvError } from '../../../base/errors.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
-import { CheckedStorage, type StorageContractOptions } from './checked-storage.js';
-import { CRASH_CHECKS, LOG_CHECKS, type Checks } from './log-checks.js';
-import { SNAPSHOT_CHECKS, SNAPSHOT_CRASH_CHECKS } from './snapshot-checks.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { CheckedStorage, type StorageContractOptions } from './checked-storage.ts';
+import { CRASH_CHECKS, LOG_CHECKS, type Checks } from './log-checks.ts';
+import { SNAPSHOT_CHECKS, SNAPSHOT_CRASH_CHECKS } from './snapshot-checks.ts';
 
 /** One test of a storage. */
 export interface StorageTest {

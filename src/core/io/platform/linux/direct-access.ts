@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 
-import type { FileSystemError } from '../ports/index.js';
+import type { FileSystemError } from '../ports/index.ts';
 
 /** A multiple of the logical block size of every common disk, and equal to its physical one. */
 export const BLOCK_BYTES = 4_096;

@@ -9,12 +9,12 @@
 
 import * as fs from 'node:fs';
 
-import { assert } from '../../../base/assert.js';
-import { FILL_BYTES } from '../../../base/limits.js';
-import { alignedMemory } from '../node/aligned-memory.js';
-import { NodeFileHandle } from '../node/node-file-system.js';
-import type { DirectFiles, FileHandle, LogFile } from '../ports/index.js';
-import { alignUp, BLOCK_BYTES, ifSupported, openDirectly, O_DIRECT } from './direct-access.js';
+import { assert } from '../../../base/assert.ts';
+import { FILL_BYTES } from '../../../base/limits.ts';
+import { alignedMemory } from '../node/aligned-memory.ts';
+import { NodeFileHandle } from '../node/node-file-system.ts';
+import type { DirectFiles, FileHandle, LogFile } from '../ports/index.ts';
+import { alignUp, BLOCK_BYTES, ifSupported, openDirectly, O_DIRECT } from './direct-access.ts';
 
 type Done = (error: Error | undefined) => void;
 

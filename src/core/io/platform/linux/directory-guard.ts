@@ -12,12 +12,12 @@
 
 import { createServer, type Server } from 'node:net';
 
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { systemError } from '../../../base/system-error.js';
-import { NamedDirectoryGuard } from '../portable/directory-guard.js';
-import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
-import { otherRuntime } from '../node/other-runtime.js';
-import { countAbstractGuards, GUARD_NAME } from './guard-holders.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import { systemError } from '../../../base/system-error.ts';
+import { NamedDirectoryGuard } from '../portable/directory-guard.ts';
+import type { DirectoryGuard, HeldGuard } from '../ports/index.ts';
+import { otherRuntime } from '../node/other-runtime.ts';
+import { countAbstractGuards, GUARD_NAME } from './guard-holders.ts';
 
 export const namedGuard = new NamedDirectoryGuard();
 

@@ -9,7 +9,7 @@
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
-import type { HeldDirectories } from '../ports/held-directories.js';
+import type { HeldDirectories } from '../ports/held-directories.ts';
 
 /** The prefix of every guard's name, before the `dev:inode`. */
 export const GUARD_NAME = 'omnikv-data-';

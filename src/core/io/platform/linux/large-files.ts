@@ -8,13 +8,13 @@
 
 import * as fs from 'node:fs';
 
-import { assert } from '../../../base/assert.js';
-import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.js';
-import { alignedMemory } from '../node/aligned-memory.js';
-import type { LargeFile, LargeFiles, ReadDone } from '../ports/index.js';
-import { readFully, type ReadOnce } from '../node/read-fully.js';
-import { writeFully } from '../node/write-fully.js';
-import { alignUp, BLOCK_BYTES, ifSupported, openDirectly } from './direct-access.js';
+import { assert } from '../../../base/assert.ts';
+import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.ts';
+import { alignedMemory } from '../node/aligned-memory.ts';
+import type { LargeFile, LargeFiles, ReadDone } from '../ports/index.ts';
+import { readFully, type ReadOnce } from '../node/read-fully.ts';
+import { writeFully } from '../node/write-fully.ts';
+import { alignUp, BLOCK_BYTES, ifSupported, openDirectly } from './direct-access.ts';
 
 type Done = (error: Error | undefined) => void;
 

@@ -2,8 +2,8 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 
-import type { ListedProcess, ProcessList } from '../ports/processes.js';
-import { readProcessStat, type ProcessStat } from './processes.js';
+import type { ListedProcess, ProcessList } from '../ports/processes.ts';
+import { readProcessStat, type ProcessStat } from './processes.ts';
 
 export const linuxProcessList: ProcessList = {
   hasStartTimes: true,

@@ -8,14 +8,14 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 
-import { nodeFileSystem } from '../node/node-file-system.js';
+import { nodeFileSystem } from '../node/node-file-system.ts';
 import type {
   LivingProcess,
   NodeCommand,
   ProcessIdentity,
   ProcessTable,
-} from '../ports/processes.js';
-import { isRunCommand } from '../ports/run-command.js';
+} from '../ports/processes.ts';
+import { isRunCommand } from '../ports/run-command.ts';
 
 const UNKNOWN_BOOT_ID = 'unknown';
 

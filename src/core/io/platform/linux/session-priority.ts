@@ -8,8 +8,8 @@
 
 import { writeFileSync } from 'node:fs';
 
-import { codeOf } from '../../../base/errors.js';
-import { readProcessStat } from './processes.js';
+import { codeOf } from '../../../base/errors.ts';
+import { readProcessStat } from './processes.ts';
 
 /** The lowest priority, which gets little more than otherwise idle CPU time. */
 const LOWEST_PRIORITY_NICE = 19;

@@ -10,9 +10,9 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-import { machine } from '../machine.js';
-import { DeadBuffers } from './dead-buffers.js';
-import { PagePool } from './page-pool.js';
+import { machine } from '../machine.ts';
+import { DeadBuffers } from './dead-buffers.ts';
+import { PagePool } from './page-pool.ts';
 
 export interface MemoryPorts {
   nowMs(): number;

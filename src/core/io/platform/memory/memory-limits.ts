@@ -3,8 +3,8 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
-import { machine } from '../machine.js';
-import type { Logger } from '../ports/index.js';
+import { machine } from '../machine.ts';
+import type { Logger } from '../ports/index.ts';
 
 const MiB = 1_024 * 1_024;
 /** V8's heap limit includes three semi-spaces, which hold no lasting data. */

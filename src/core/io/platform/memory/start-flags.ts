@@ -5,7 +5,7 @@
 
 import { setFlagsFromString } from 'node:v8';
 
-import { gatewayShareOf, readProcessMemory } from './memory-limits.js';
+import { gatewayShareOf, readProcessMemory } from './memory-limits.ts';
 
 export type Program = 'node' | 'gateway' | 'archiver';
 

@@ -1,7 +1,7 @@
 import { lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { attempt } from '../../../base/errors.js';
+import { attempt } from '../../../base/errors.ts';
 
 /** The real paths to which a directory's symbolic links lead, by the name of the link. */
 export type DirectoryLinks = ReadonlyMap<string, string>;

@@ -10,8 +10,8 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 
-import { MAX_NODE_LOG_BYTES } from '../../../base/limits.js';
-import type { Logger } from '../ports/index.js';
+import { MAX_NODE_LOG_BYTES } from '../../../base/limits.ts';
+import type { Logger } from '../ports/index.ts';
 
 const MAX_WAITING_BYTES = 1024 * 1024;
 /** How long `flushNow` waits for a write that the thread pool has not done yet. */

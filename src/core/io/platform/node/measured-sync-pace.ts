@@ -15,8 +15,8 @@ import {
   QUICK_SYNC_LEAD,
   SYNCS_BETWEEN_TRIALS,
   USUAL_LOOP_SYNC_MS,
-} from '../../../base/limits.js';
-import type { Clock, SyncPace } from '../ports/index.js';
+} from '../../../base/limits.ts';
+import type { Clock, SyncPace } from '../ports/index.ts';
 
 /** Is told of each wait for the disk. There is one at a time. */
 export interface SyncObserver {

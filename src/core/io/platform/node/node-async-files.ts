@@ -3,8 +3,8 @@
 import { open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-import type { AsyncFiles } from '../ports/async-files.js';
-import { freeBytesOf, nodeFileSystem } from './node-file-system.js';
+import type { AsyncFiles } from '../ports/async-files.ts';
+import { freeBytesOf, nodeFileSystem } from './node-file-system.ts';
 
 function syncDirectory(path: string): Promise<void> {
   return new Promise((resolve, reject) => {

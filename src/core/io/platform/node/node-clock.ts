@@ -7,7 +7,7 @@
 
 import process from 'node:process';
 
-import type { Clock } from '../ports/index.js';
+import type { Clock } from '../ports/index.ts';
 
 export const nodeClock: Clock = {
   nowMs: () => {

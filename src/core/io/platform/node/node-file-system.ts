@@ -8,10 +8,10 @@
 
 import * as fs from 'node:fs';
 
-import { hasCode } from '../../../base/errors.js';
-import type { FileHandle, FileStatus, FileSystem, ReadDone } from '../ports/index.js';
-import { readFully } from './read-fully.js';
-import { writeFully, writeFullySync } from './write-fully.js';
+import { hasCode } from '../../../base/errors.ts';
+import type { FileHandle, FileStatus, FileSystem, ReadDone } from '../ports/index.ts';
+import { readFully } from './read-fully.ts';
+import { writeFully, writeFullySync } from './write-fully.ts';
 
 const WRITABLE_BY_OTHERS = 0o022;
 /** The Finder of macOS stores a window's settings in this file. It counts as no content. */

@@ -5,7 +5,7 @@
 
 import process from 'node:process';
 
-import type { Random } from '../ports/index.js';
+import type { Random } from '../ports/index.ts';
 
 export const nodeRandom: Random = {
   // node:crypto is loaded lazily, because it costs a megabyte and many processes never call this.

@@ -5,7 +5,7 @@
  * all the work of one turn be batched.
  */
 
-import type { Scheduler, Timer } from '../ports/index.js';
+import type { Scheduler, Timer } from '../ports/index.ts';
 
 export const nodeScheduler: Scheduler = {
   defer(task: () => void): void {

@@ -1,5 +1,5 @@
-import { OmnikvError } from '../../../base/errors.js';
-import { otherRuntime } from './other-runtime.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { otherRuntime } from './other-runtime.ts';
 
 /** The oldest supported major version, as in `engines` of package.json and in bin/run.js. */
 export const OLDEST_NODE = 26;

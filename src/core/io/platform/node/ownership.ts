@@ -8,8 +8,8 @@
 import { existsSync, mkdtempSync, rmdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
-import { isError, OmnikvError } from '../../../base/errors.js';
-import { shellQuote } from '../../../base/text.js';
+import { isError, OmnikvError } from '../../../base/errors.ts';
+import { shellQuote } from '../../../base/text.ts';
 
 interface OwnedDirectory {
   readonly directory: string;

@@ -1,6 +1,6 @@
 /** Continues after short reads until the buffer is full or the file ends. */
 
-import type { ReadDone } from '../ports/index.js';
+import type { ReadDone } from '../ports/index.ts';
 
 /** One system call: reads at `position` into `bytes[from..]`. */
 export type ReadOnce = (

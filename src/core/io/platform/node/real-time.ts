@@ -10,7 +10,7 @@
 import process from 'node:process';
 import timers from 'node:timers';
 
-import type { Clock, Scheduler, Timer } from '../ports/index.js';
+import type { Clock, Scheduler, Timer } from '../ports/index.ts';
 
 /** Monotonic time in milliseconds. No test runner replaces `process.uptime`. */
 export function nowMs(): number {

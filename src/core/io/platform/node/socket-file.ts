@@ -10,8 +10,8 @@ import { chmodSync, lstatSync, statSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 
-import type { SocketFiles } from '../ports/index.js';
-import { keepsPermissions } from './node-file-system.js';
+import type { SocketFiles } from '../ports/index.ts';
+import { keepsPermissions } from './node-file-system.ts';
 
 const SOCKET_UMASK = 0o177;
 

@@ -14,11 +14,11 @@ import { createHash } from 'node:crypto';
 import { existsSync, rmdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { hasCode, OmnikvError } from '../../../base/errors.js';
-import { systemError } from '../../../base/system-error.js';
-import { sleep } from '../node/real-time.js';
-import type { DirectoryGuard, HeldGuard } from '../ports/index.js';
-import { refusalOf, tryPrivateDirectory } from '../node/private-directory.js';
+import { hasCode, OmnikvError } from '../../../base/errors.ts';
+import { systemError } from '../../../base/system-error.ts';
+import { sleep } from '../node/real-time.ts';
+import type { DirectoryGuard, HeldGuard } from '../ports/index.ts';
+import { refusalOf, tryPrivateDirectory } from '../node/private-directory.ts';
 import {
   askGuard,
   isOriginal,
@@ -28,7 +28,7 @@ import {
   shortBases,
   type GuardFile,
   type GuardOwner,
-} from './guard-socket.js';
+} from './guard-socket.ts';
 
 /** The retries take about 250 ms in total, which is enough for an exiting holder to finish. */
 const ATTEMPTS = 10;

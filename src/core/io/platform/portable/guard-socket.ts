@@ -23,9 +23,9 @@ import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { MAX_PORTABLE_SOCKET_PATH_BYTES } from '../../../base/limits.js';
-import { GUARD_FILE } from '../ports/index.js';
-import { ownStartTime } from './own-start-time.js';
+import { MAX_PORTABLE_SOCKET_PATH_BYTES } from '../../../base/limits.ts';
+import { GUARD_FILE } from '../ports/index.ts';
+import { ownStartTime } from './own-start-time.ts';
 
 export interface GuardFile {
   readonly directory: string;

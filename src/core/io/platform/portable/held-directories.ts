@@ -3,9 +3,9 @@
  * files with which a process locks a directory (D36).
  */
 
-import type { HeldDirectories } from '../ports/held-directories.js';
-import { nodeFileSystem } from '../node/node-file-system.js';
-import type { NamedDirectoryGuard } from './directory-guard.js';
+import type { HeldDirectories } from '../ports/held-directories.ts';
+import { nodeFileSystem } from '../node/node-file-system.ts';
+import type { NamedDirectoryGuard } from './directory-guard.ts';
 
 export async function readNamedGuards(
   guard: NamedDirectoryGuard,

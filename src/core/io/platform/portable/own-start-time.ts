@@ -3,7 +3,7 @@
  * because the system clock may be changed later.
  */
 
-import { epochMs } from '../node/real-time.js';
+import { epochMs } from '../node/real-time.ts';
 
 const OWN_START_TIME = Math.floor(epochMs() / 1_000 - process.uptime());
 

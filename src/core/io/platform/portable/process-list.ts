@@ -1,7 +1,7 @@
 /** All processes of the machine, as `ps` shows them. */
 
-import { spawnSync } from '../node/without-execa.js';
-import type { ProcessList } from '../ports/processes.js';
+import { spawnSync } from '../node/without-execa.ts';
+import type { ProcessList } from '../ports/processes.ts';
 
 const COLUMNS = ['pid', 'ppid', 'pgid', 'stat'].flatMap((name) => ['-o', `${name}=`]);
 

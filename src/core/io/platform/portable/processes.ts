@@ -7,18 +7,18 @@
  * two seconds are considered equal.
  */
 
-import { hasCode } from '../../../base/errors.js';
-import { execFile } from '../node/without-execa.js';
-import { systemError } from '../../../base/system-error.js';
-import { epochMs, realScheduler } from '../node/real-time.js';
+import { hasCode } from '../../../base/errors.ts';
+import { execFile } from '../node/without-execa.ts';
+import { systemError } from '../../../base/system-error.ts';
+import { epochMs, realScheduler } from '../node/real-time.ts';
 import type {
   LivingProcess,
   NodeCommand,
   ProcessIdentity,
   ProcessTable,
-} from '../ports/processes.js';
-import { isRunCommand } from '../ports/run-command.js';
-import { ownStartTime } from './own-start-time.js';
+} from '../ports/processes.ts';
+import { isRunCommand } from '../ports/run-command.ts';
+import { ownStartTime } from './own-start-time.ts';
 
 /** Stored in place of a boot id, to mark a start time as coming from this adapter. */
 const BOOT_ID = 'ps';

@@ -6,9 +6,9 @@
 import { stat } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
 
-import { isSupportedNode } from '../node/node-version.js';
-import { otherRuntime } from '../node/other-runtime.js';
-import { execFile } from '../node/without-execa.js';
+import { isSupportedNode } from '../node/node-version.ts';
+import { otherRuntime } from '../node/other-runtime.ts';
+import { execFile } from '../node/without-execa.ts';
 
 const PROBE_TIMEOUT_MS = 30_000;
 /** `bun --bun` puts a `node` on the PATH that is Bun itself. */

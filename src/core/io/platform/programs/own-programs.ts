@@ -6,14 +6,14 @@
 import { access } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
-import { advice, UPGRADE_NODES } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { packagePath } from '../../../base/package-path.js';
-import { workingDirectory } from '../surroundings.js';
-import { OLDEST_NODE } from '../node/node-version.js';
-import { otherRuntime } from '../node/other-runtime.js';
-import { findNode, type FoundNode } from './find-node.js';
-import { findPackageLink } from './package-link.js';
+import { advice, UPGRADE_NODES } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { packagePath } from '../../../base/package-path.ts';
+import { workingDirectory } from '../surroundings.ts';
+import { OLDEST_NODE } from '../node/node-version.ts';
+import { otherRuntime } from '../node/other-runtime.ts';
+import { findNode, type FoundNode } from './find-node.ts';
+import { findPackageLink } from './package-link.ts';
 
 export interface OwnProgram extends FoundNode {
   readonly script: string;

@@ -7,7 +7,7 @@
 import { readlinkSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 
-import { attempt } from '../../../base/errors.js';
+import { attempt } from '../../../base/errors.ts';
 
 export interface Start {
   /** `process.argv[1]`, which is omnikv's launcher or the user's program. */

@@ -5,8 +5,8 @@
  * after the previous one has succeeded. No call starts after `end`.
  */
 
-import { isMissingFile } from '../../../base/system-error.js';
-import type { FileSystem, Scheduler } from '../../platform/ports/index.js';
+import { isMissingFile } from '../../../base/system-error.ts';
+import type { FileSystem, Scheduler } from '../../platform/ports/index.ts';
 
 export type Done = (error: Error | undefined) => void;
 

@@ -10,15 +10,15 @@
  * never stops the node. Earlier releases leave the file alone.
  */
 
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { crc32 } from '../../../base/codec/checksum.js';
-import { decodeAll } from '../../../base/codec/decoded.js';
-import { optional, record, text, uint } from '../../../base/codec/fields.js';
-import { reasonOf } from '../../../base/errors.js';
-import type { FileHandle, FileSystem, HostTime, Logger } from '../../platform/ports/index.js';
-import { coverField, leaderReadingField } from '../../../logic/wire/clock-codec.js';
-import type { Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
-import { CLOCK_FILE } from './data-directory.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { decodeAll } from '../../../base/codec/decoded.ts';
+import { optional, record, text, uint } from '../../../base/codec/fields.ts';
+import { reasonOf } from '../../../base/errors.ts';
+import type { FileHandle, FileSystem, HostTime, Logger } from '../../platform/ports/index.ts';
+import { coverField, leaderReadingField } from '../../../logic/wire/clock-codec.ts';
+import type { Cover, LeaderReading } from '../../../logic/wire/clock-codec.ts';
+import { CLOCK_FILE } from './data-directory.ts';
 
 /** A reading of the leader's clock, and the time on this host when it arrived. */
 export interface ClockAnchor {

@@ -7,18 +7,18 @@
  * has forgotten its promises can lose acknowledged writes, while one that is down cannot (P10).
  */
 
-import { hexOf } from '../../../base/bytes.js';
-import { DISK_FOLDER } from '../../../base/disk-folder.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { hexOf } from '../../../base/bytes.ts';
+import { DISK_FOLDER } from '../../../base/disk-folder.ts';
+import { OmnikvError } from '../../../base/errors.ts';
 import {
   GUARD_FILE,
   type FileStatus,
   type FileSystem,
   type FileSystemError,
   type Random,
-} from '../../platform/ports/index.js';
-import { parentOf, replaceFile, writeNewFile } from '../../platform/replace-file.js';
-import { stateDraft } from '../format/batch-codec.js';
+} from '../../platform/ports/index.ts';
+import { parentOf, replaceFile, writeNewFile } from '../../platform/replace-file.ts';
+import { stateDraft } from '../format/batch-codec.ts';
 import {
   checkIdentity,
   checkPid,
@@ -27,17 +27,17 @@ import {
   normalizeClusterId,
   recordSeed,
   type DirectoryIdentity,
-} from '../format/identity.js';
-import type { StorageIdentity } from '../format/persistent-storage-config.js';
-import { recordBytes, writeRecord } from '../format/record.js';
+} from '../format/identity.ts';
+import type { StorageIdentity } from '../format/persistent-storage-config.ts';
+import { recordBytes, writeRecord } from '../format/record.ts';
 import {
   encodeSegmentHeader,
   hex16,
   segmentFileName,
   SEGMENT_HEADER_BYTES,
-} from '../format/segment-header.js';
-import { dataMissing, ioError, withIo } from '../format/storage-errors.js';
-import { EMPTY_STATE } from '../format/stored-state.js';
+} from '../format/segment-header.ts';
+import { dataMissing, ioError, withIo } from '../format/storage-errors.ts';
+import { EMPTY_STATE } from '../format/stored-state.ts';
 
 export const IDENTITY_FILE = 'IDENTITY';
 export const LOCK_FILE = 'LOCK';

@@ -8,9 +8,9 @@
  * reports a broken disk.
  */
 
-import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../../base/limits.js';
-import type { AsyncFiles } from '../../platform/ports/async-files.js';
-import type { FileSystem, Logger, Scheduler, Timer } from '../../platform/ports/index.js';
+import { DISK_RESERVE_SEGMENTS, LOG_RESERVE_SEGMENTS } from '../../../base/limits.ts';
+import type { AsyncFiles } from '../../platform/ports/async-files.ts';
+import type { FileSystem, Logger, Scheduler, Timer } from '../../platform/ports/index.ts';
 
 const REFRESH_MS = 1_000;
 /**

@@ -6,11 +6,11 @@
  * release replaces the file at its start. Release 0.8.0 reads only the last line.
  */
 
-import { crc32 } from '../../../base/codec/checksum.js';
-import type { FileHandle, FileSystem, FileSystemError } from '../../platform/ports/index.js';
-import { hex16 } from '../format/segment-header.js';
-import { ioError, ShortLogError } from '../format/storage-errors.js';
-import { LOCK_FILE } from './data-directory.js';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import type { FileHandle, FileSystem, FileSystemError } from '../../platform/ports/index.ts';
+import { hex16 } from '../format/segment-header.ts';
+import { ioError, ShortLogError } from '../format/storage-errors.ts';
+import { LOCK_FILE } from './data-directory.ts';
 
 /** A segment and a record that the log has reached. Each is 0 if it is not known. */
 export interface NotedTail {

@@ -7,17 +7,17 @@
  * newer version may have written (D4).
  */
 
-import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { StorageOperation, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import { MAX_PID } from '../../../base/limits.js';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { StorageOperation, StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { MAX_PID } from '../../../base/limits.ts';
 import {
   configurationBytes,
   readConfiguration,
   writeConfiguration,
-} from './configuration-codec.js';
-import { readU32, readU64, writeU32, writeU64 } from './little-endian.js';
-import { RECORD_HEADER_BYTES, type RecordDraft } from './record.js';
-import type { StateOperation } from './stored-state.js';
+} from './configuration-codec.ts';
+import { readU32, readU64, writeU32, writeU64 } from './little-endian.ts';
+import { RECORD_HEADER_BYTES, type RecordDraft } from './record.ts';
+import type { StateOperation } from './stored-state.ts';
 
 /** An append of encoded entries. The caller owns the bytes, which are copied once, on flush. */
 export interface EncodedAppend {

@@ -7,8 +7,8 @@
  * 24 writeQuorumSize u32 | 28 member count u32 | 32 count × pid u32
  */
 
-import type { Configuration } from '../../../base/membership.js';
-import { readU32, readU64, writeU32, writeU64 } from './little-endian.js';
+import type { Configuration } from '../../../base/membership.ts';
+import { readU32, readU64, writeU32, writeU64 } from './little-endian.ts';
 
 const FIXED_BYTES = 32;
 const PID_BYTES = 4;

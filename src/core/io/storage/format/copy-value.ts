@@ -5,8 +5,8 @@
  * functions, and copies the whole pool behind a small Buffer.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { isObject } from '../../../base/json.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { isObject } from '../../../base/json.ts';
 
 /** Maps each object to its copy, so that shared and circular references are preserved. */
 type Copies = Map<object, unknown>;

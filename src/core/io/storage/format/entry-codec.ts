@@ -5,10 +5,10 @@
  * returns an equal entry. Caches share the encoded bytes and decoded entries, so never modify them.
  */
 
-import { isBytes } from '../../../base/bytes.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_DECODE_DEPTH } from '../../../base/limits.js';
-import { copyBytes } from './copy-value.js';
+import { isBytes } from '../../../base/bytes.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_DECODE_DEPTH } from '../../../base/limits.ts';
+import { copyBytes } from './copy-value.ts';
 
 /** Converts the entries of a log to bytes and back without loss. */
 export interface EntryCodec<T> {

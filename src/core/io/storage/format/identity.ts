@@ -6,13 +6,13 @@
  * identity is never guessed: a directory without this file is not opened (D3).
  */
 
-import { bytesOfHex, hexOf } from '../../../base/bytes.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_PID } from '../../../base/limits.js';
-import { crc32 } from '../../../base/codec/checksum.js';
-import { isZero, readU16, readU32, writeU16, writeU32 } from './little-endian.js';
-import type { StorageIdentity } from './persistent-storage-config.js';
-import { corruptData, identityMismatch, unsupportedFormat } from './storage-errors.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_PID } from '../../../base/limits.ts';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { isZero, readU16, readU32, writeU16, writeU32 } from './little-endian.ts';
+import type { StorageIdentity } from './persistent-storage-config.ts';
+import { corruptData, identityMismatch, unsupportedFormat } from './storage-errors.ts';
 
 export interface DirectoryIdentity extends StorageIdentity {
   /** A random id of 32 hexadecimal digits, chosen when the directory was created. */

@@ -6,8 +6,8 @@
  * callers check lengths first.
  */
 
-import { hasEqualBytes } from '../../../base/bytes.js';
-import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import { readU32, writeU32 } from '../../../base/codec/fixed-width.ts';
 
 export { readU32, writeU32 };
 

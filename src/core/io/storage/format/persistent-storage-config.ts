@@ -4,14 +4,14 @@
  * Nothing here accesses the disk. The settings are validated when the storage is created or opened.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
+import { OmnikvError } from '../../../base/errors.ts';
 import {
   DEFAULT_SEGMENT_BYTES,
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
-} from '../../../base/limits.js';
-import { rejectUnknownOptions } from '../../../base/unknown-options.js';
-import type { AsyncFiles } from '../../platform/ports/async-files.js';
+} from '../../../base/limits.ts';
+import { rejectUnknownOptions } from '../../../base/unknown-options.ts';
+import type { AsyncFiles } from '../../platform/ports/async-files.ts';
 import type {
   DirectFiles,
   DirectoryGuard,
@@ -21,8 +21,8 @@ import type {
   Random,
   Scheduler,
   SyncPace,
-} from '../../platform/ports/index.js';
-import type { EntryCodec } from './entry-codec.js';
+} from '../../platform/ports/index.ts';
+import type { EntryCodec } from './entry-codec.ts';
 
 /** How the log is written to disk. */
 export interface LogOptionFields {

@@ -10,9 +10,9 @@
  * Mark holds no data: its `syncedLsn` proves that earlier records were synced (D10).
  */
 
-import { MAX_RECORD_BYTES } from '../../../base/limits.js';
-import { crc32, crc32OfRange } from '../../../base/codec/checksum.js';
-import { align8, isZero, readU16, readU32, readU64, writeU32, writeU64 } from './little-endian.js';
+import { MAX_RECORD_BYTES } from '../../../base/limits.ts';
+import { crc32, crc32OfRange } from '../../../base/codec/checksum.ts';
+import { align8, isZero, readU16, readU32, readU64, writeU32, writeU64 } from './little-endian.ts';
 
 export const RECORD_HEADER_BYTES = 48;
 

@@ -7,9 +7,9 @@
  * zero, and an unknown version or flag is rejected (D4).
  */
 
-import { bytesOfHex, hexOf } from '../../../base/bytes.js';
-import { crc32 } from '../../../base/codec/checksum.js';
-import { dirIdHash, FORMAT_VERSION, type DirectoryIdentity } from './identity.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.ts';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { dirIdHash, FORMAT_VERSION, type DirectoryIdentity } from './identity.ts';
 import {
   isZero,
   readU16,
@@ -18,8 +18,8 @@ import {
   writeU16,
   writeU32,
   writeU64,
-} from './little-endian.js';
-import { corruptData, identityMismatch, unsupportedFormat } from './storage-errors.js';
+} from './little-endian.ts';
+import { corruptData, identityMismatch, unsupportedFormat } from './storage-errors.ts';
 
 export const SEGMENT_HEADER_BYTES = 80;
 const MAGIC = Uint8Array.from('OMNIKVSG', (letter) => letter.charCodeAt(0));

@@ -1,8 +1,8 @@
 /** Constructors for storage errors. Each message names the file, and the offset if there is one. */
 
-import { AssertionError } from '../../../base/assert.js';
-import { OmnikvError, type OmnikvErrorOptions } from '../../../base/errors.js';
-import { systemError } from '../../../base/system-error.js';
+import { AssertionError } from '../../../base/assert.ts';
+import { OmnikvError, type OmnikvErrorOptions } from '../../../base/errors.ts';
+import { systemError } from '../../../base/system-error.ts';
 
 export class DamageError extends OmnikvError {
   readonly offset: number;

@@ -7,13 +7,13 @@
  * Invariant after every batch: compactedIdx <= snapshotIdx <= decidedIdx <= acceptedIdx (P6).
  */
 
-import { assert, AssertionError } from '../../../base/assert.js';
-import { ZERO_BALLOT } from '../../../logic/omnipaxos/model/ballot.js';
+import { assert, AssertionError } from '../../../base/assert.ts';
+import { ZERO_BALLOT } from '../../../logic/omnipaxos/model/ballot.ts';
 import type {
   StorageBatch,
   StorageOperation,
   StoredState,
-} from '../../../logic/omnipaxos/model/storage-port.js';
+} from '../../../logic/omnipaxos/model/storage-port.ts';
 
 export const EMPTY_STATE: StoredState = Object.freeze({
   promise: ZERO_BALLOT,

@@ -11,7 +11,7 @@ import {
   entryAt,
   skipEntries,
   type StoredOperation,
-} from '../format/batch-codec.js';
+} from '../format/batch-codec.ts';
 
 export interface PageRange {
   readonly fromIdx: number;

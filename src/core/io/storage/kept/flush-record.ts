@@ -5,12 +5,12 @@
  * The file FLUSHES is `checksum (u32) | version | body`. The checksum also covers the directory's id.
  */
 
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { crc32 } from '../../../base/codec/checksum.js';
-import { decodeAll } from '../../../base/codec/decoded.js';
-import { list, optional, record, uint } from '../../../base/codec/fields.js';
-import { MAX_RECORDED_CHANGES } from '../../../base/limits.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { decodeAll } from '../../../base/codec/decoded.ts';
+import { list, optional, record, uint } from '../../../base/codec/fields.ts';
+import { MAX_RECORDED_CHANGES } from '../../../base/limits.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
 import {
   knownRangesField,
   MAX_KNOWN_RANGES,
@@ -19,8 +19,8 @@ import {
   withSpared,
   type Coverage,
   type RecordedChange,
-} from '../../../logic/wire/kept-flushes.js';
-import { hasFiles, largestFirst, lastOfEach, rankFlushes } from './rank-flushes.js';
+} from '../../../logic/wire/kept-flushes.ts';
+import { hasFiles, largestFirst, lastOfEach, rankFlushes } from './rank-flushes.ts';
 
 /** The files from which the state before a flush can be replayed. */
 export interface FlushBase {

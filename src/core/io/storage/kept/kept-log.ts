@@ -1,10 +1,10 @@
 /** The files that a node has compacted, but keeps for an archive (Y2) or the undo of a flush (Y50). */
 
-import type { Scheduler } from '../../platform/ports/index.js';
-import { BackgroundCalls } from '../directory/background-calls.js';
-import { UndoFiles, type UndoFilesOptions } from './undo-files.js';
-import { KeptReader, type KeptReaderOptions } from './kept-reader.js';
-import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.js';
+import type { Scheduler } from '../../platform/ports/index.ts';
+import { BackgroundCalls } from '../directory/background-calls.ts';
+import { UndoFiles, type UndoFilesOptions } from './undo-files.ts';
+import { KeptReader, type KeptReaderOptions } from './kept-reader.ts';
+import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.ts';
 
 export interface KeptLog {
   readonly segments: KeptSegments;

@@ -5,23 +5,23 @@
  * A file that is missing, damaged or unreadable ends the page, and never stops the node (D46).
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import { LOG_PAGES_IN_FLIGHT } from '../../../base/limits.js';
-import { isShortage } from '../../../base/system-error.js';
-import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.js';
-import { readBatchBody } from '../format/batch-codec.js';
-import { align8 } from '../format/little-endian.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { LOG_PAGES_IN_FLIGHT } from '../../../base/limits.ts';
+import { isShortage } from '../../../base/system-error.ts';
+import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.ts';
+import { readBatchBody } from '../format/batch-codec.ts';
+import { align8 } from '../format/little-endian.ts';
 import {
   isBodyIntact,
   readRecordHeader,
   RECORD_HEADER_BYTES,
   RECORD_TYPES,
-} from '../format/record.js';
-import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
-import { corruptData } from '../format/storage-errors.js';
-import type { BackgroundCalls, DiskCall } from '../directory/background-calls.js';
-import { DecidedPage, type PageRange } from './decided-page.js';
-import type { SegmentFile } from './kept-segments.js';
+} from '../format/record.ts';
+import { SEGMENT_HEADER_BYTES } from '../format/segment-header.ts';
+import { corruptData } from '../format/storage-errors.ts';
+import type { BackgroundCalls, DiskCall } from '../directory/background-calls.ts';
+import { DecidedPage, type PageRange } from './decided-page.ts';
+import type { SegmentFile } from './kept-segments.ts';
 
 export type KeptPage =
   | { readonly kind: 'entries'; readonly entries: readonly Uint8Array[] }

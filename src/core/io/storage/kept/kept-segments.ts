@@ -7,11 +7,11 @@
  * The segments that the undo of a flush needs have bounds of their own (Y51), so they cause no gap.
  */
 
-import { KEPT_LOG_SHARE } from '../../../base/limits.js';
-import { isOutOfSpace } from '../../../base/system-error.js';
-import type { FileSystem, Logger } from '../../platform/ports/index.js';
-import { parseSegmentFileName } from '../format/segment-header.js';
-import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
+import { KEPT_LOG_SHARE } from '../../../base/limits.ts';
+import { isOutOfSpace } from '../../../base/system-error.ts';
+import type { FileSystem, Logger } from '../../platform/ports/index.ts';
+import { parseSegmentFileName } from '../format/segment-header.ts';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.ts';
 
 export interface SegmentFile {
   readonly seq: number;

@@ -1,9 +1,9 @@
 /** Chooses the files that stay for an undo, within the node's two bounds (Y51). */
 
-import { UNBOUNDED_FLUSH_COUNT } from '../../../base/limits.js';
-import type { FlushDropReason } from '../../../logic/wire/kept-flushes.js';
-import type { RecordRow } from './flush-record.js';
-import { largestFirst, lastOfEach, rankFlushes } from './rank-flushes.js';
+import { UNBOUNDED_FLUSH_COUNT } from '../../../base/limits.ts';
+import type { FlushDropReason } from '../../../logic/wire/kept-flushes.ts';
+import type { RecordRow } from './flush-record.ts';
+import { largestFirst, lastOfEach, rankFlushes } from './rank-flushes.ts';
 
 export interface UndoFileSizes {
   /** The compacted segments that exist, by number. Those from `firstLiveSeq` on cost nothing. */

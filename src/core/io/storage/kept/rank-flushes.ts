@@ -1,7 +1,7 @@
 /** Decides which flushes stay when a node's files or its record reach a bound (Y51, Y52). */
 
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import { lastOfEachDatabase, type RecordedChange } from '../../../logic/wire/kept-flushes.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import { lastOfEachDatabase, type RecordedChange } from '../../../logic/wire/kept-flushes.ts';
 
 interface Row {
   readonly change: RecordedChange;

@@ -6,27 +6,27 @@
  * background, and a failure to write it costs only the undo (Y51).
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import { KEPT_LOG_SHARE } from '../../../base/limits.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { KEPT_LOG_SHARE } from '../../../base/limits.ts';
 import type {
   FlushDropReason,
   KeptFlush,
   KeptFlushes,
   RecordedChange,
-} from '../../../logic/wire/kept-flushes.js';
-import type { UndoableFlush } from '../../../logic/wire/node-status.js';
-import type { AsyncFiles } from '../../platform/ports/async-files.js';
-import { removing, type DiskCall } from '../directory/background-calls.js';
-import { FLUSHES_FILE, replaceDataFile, snapshotFile } from '../directory/data-directory.js';
-import type { FlushBase, FlushRecord, RecordRow } from './flush-record.js';
+} from '../../../logic/wire/kept-flushes.ts';
+import type { UndoableFlush } from '../../../logic/wire/node-status.ts';
+import type { AsyncFiles } from '../../platform/ports/async-files.ts';
+import { removing, type DiskCall } from '../directory/background-calls.ts';
+import { FLUSHES_FILE, replaceDataFile, snapshotFile } from '../directory/data-directory.ts';
+import type { FlushBase, FlushRecord, RecordRow } from './flush-record.ts';
 import {
   segmentAt,
   seqOf,
   type KeptSegment,
   type KeptSegments,
   type KeptSegmentsOptions,
-} from './kept-segments.js';
-import { planUndoFiles } from './plan-undo-files.js';
+} from './kept-segments.ts';
+import { planUndoFiles } from './plan-undo-files.ts';
 
 export interface UndoFilesOptions extends Omit<
   KeptSegmentsOptions,

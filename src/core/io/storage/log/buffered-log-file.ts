@@ -5,8 +5,8 @@
  * Invariant: nothing is written during an fdatasync, because that sync would not cover the write.
  */
 
-import { FILL_BYTES } from '../../../base/limits.js';
-import type { FileHandle, LogFile, Scheduler } from '../../platform/ports/index.js';
+import { FILL_BYTES } from '../../../base/limits.ts';
+import type { FileHandle, LogFile, Scheduler } from '../../platform/ports/index.ts';
 
 type Done = (error: Error | undefined) => void;
 

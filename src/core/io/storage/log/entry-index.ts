@@ -6,7 +6,7 @@
  * length of the log. Callers refer to extents by number, so compaction never renumbers them.
  */
 
-import { assert } from '../../../base/assert.js';
+import { assert } from '../../../base/assert.ts';
 
 /** The record that holds an extent's entries; `entriesOffset` counts from the record's start. */
 export interface RecordPlace {

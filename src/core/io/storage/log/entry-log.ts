@@ -11,11 +11,11 @@ import {
   entrySize,
   skipEntries,
   type EncodedAppend,
-} from '../format/batch-codec.js';
-import type { EntryCodec } from '../format/entry-codec.js';
-import type { EntryIndex, RecordPlace } from './entry-index.js';
-import { LogTail, type PendingBlock } from './log-tail.js';
-import type { SegmentReader } from './segment-reader.js';
+} from '../format/batch-codec.ts';
+import type { EntryCodec } from '../format/entry-codec.ts';
+import type { EntryIndex, RecordPlace } from './entry-index.ts';
+import { LogTail, type PendingBlock } from './log-tail.ts';
+import type { SegmentReader } from './segment-reader.ts';
 
 export interface EntryLogOptions<T> {
   readonly index: EntryIndex;

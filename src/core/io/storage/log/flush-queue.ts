@@ -13,11 +13,11 @@
  * it; an idle log instead writes a Mark, which is a record without data.
  */
 
-import { MARK_DELAY_MS } from '../../../base/limits.js';
-import type { FlushOutcome, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
-import { stateDraft, writeBatchBody, type EncodedOperation } from '../format/batch-codec.js';
-import type { RecordPlace } from './entry-index.js';
+import { MARK_DELAY_MS } from '../../../base/limits.ts';
+import type { FlushOutcome, StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { Scheduler, Timer } from '../../platform/ports/index.ts';
+import { stateDraft, writeBatchBody, type EncodedOperation } from '../format/batch-codec.ts';
+import type { RecordPlace } from './entry-index.ts';
 import {
   CLEAN_FLAG,
   markDraft,
@@ -26,8 +26,8 @@ import {
   RECORD_HEADER_BYTES,
   type PlacedRecord,
   type RecordDraft,
-} from '../format/record.js';
-import type { SegmentWriter } from './segment-writer.js';
+} from '../format/record.ts';
+import type { SegmentWriter } from './segment-writer.ts';
 
 /** Receives the location of an append's entries once their record is encoded. */
 export type Placed = (place: RecordPlace, record: PlacedRecord) => void;

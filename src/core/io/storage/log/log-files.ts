@@ -11,8 +11,8 @@ import type {
   FileSystem,
   LogFile,
   Scheduler,
-} from '../../platform/ports/index.js';
-import { BufferedLogFile } from './buffered-log-file.js';
+} from '../../platform/ports/index.ts';
+import { BufferedLogFile } from './buffered-log-file.ts';
 
 export interface LogFilesOptions {
   readonly fileSystem: FileSystem;

@@ -8,11 +8,11 @@
  * prepared again later (D19). Any other error stops the node (D17).
  */
 
-import { FILL_BYTES } from '../../../base/limits.js';
-import type { FileSystem, FileSystemError, LogFile } from '../../platform/ports/index.js';
-import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
-import type { LogFiles } from './log-files.js';
-import { NEXT_SEGMENT_FILE } from '../format/segment-header.js';
+import { FILL_BYTES } from '../../../base/limits.ts';
+import type { FileSystem, FileSystemError, LogFile } from '../../platform/ports/index.ts';
+import { isMissingFile, isOutOfSpace } from '../../../base/system-error.ts';
+import type { LogFiles } from './log-files.ts';
+import { NEXT_SEGMENT_FILE } from '../format/segment-header.ts';
 
 export interface PreparedSegment {
   readonly path: string;

@@ -6,12 +6,12 @@
  * last record skips that check. Bytes that are not durable yet are never read.
  */
 
-import { isMissingFile } from '../../../base/system-error.js';
-import type { FileHandle, FileSystem } from '../../platform/ports/index.js';
-import type { RecordPlace } from './entry-index.js';
-import { align8 } from '../format/little-endian.js';
-import { isBodyIntact, readRecordHeader } from '../format/record.js';
-import { corruptData, ioError } from '../format/storage-errors.js';
+import { isMissingFile } from '../../../base/system-error.ts';
+import type { FileHandle, FileSystem } from '../../platform/ports/index.ts';
+import type { RecordPlace } from './entry-index.ts';
+import { align8 } from '../format/little-endian.ts';
+import { isBodyIntact, readRecordHeader } from '../format/record.ts';
+import { corruptData, ioError } from '../format/storage-errors.ts';
 
 /** The read-ahead grows between these sizes while the reads are sequential. */
 const MIN_AHEAD_BYTES = 16 * 1024;

@@ -12,11 +12,11 @@
  * on any error (D17).
  */
 
-import { SlabCopies } from '../../../base/codec/slab-copies.js';
-import { isMissingFile } from '../../../base/system-error.js';
-import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.js';
-import type { DirectoryIdentity } from '../format/identity.js';
-import { recordSeed } from '../format/identity.js';
+import { SlabCopies } from '../../../base/codec/slab-copies.ts';
+import { isMissingFile } from '../../../base/system-error.ts';
+import type { FileSystem, LogFile, SyncPace } from '../../platform/ports/index.ts';
+import type { DirectoryIdentity } from '../format/identity.ts';
+import { recordSeed } from '../format/identity.ts';
 import {
   MARK_RESERVE_BYTES,
   recordBytes,
@@ -24,13 +24,13 @@ import {
   writeRecord,
   type LogHead,
   type RecordDraft,
-} from '../format/record.js';
+} from '../format/record.ts';
 import {
   encodeSegmentHeader,
   segmentFileName,
   SEGMENT_HEADER_BYTES,
-} from '../format/segment-header.js';
-import type { PreparedSegment, SegmentPreparer, Taken } from './segment-preparer.js';
+} from '../format/segment-header.ts';
+import type { PreparedSegment, SegmentPreparer, Taken } from './segment-preparer.ts';
 
 /** Up to this size, a write to a fast disk may block the event loop (R8). */
 const QUICK_WRITE_BYTES = 64 * 1024;

@@ -7,20 +7,20 @@
  * accepted round.
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import { ballotsEqual, compareBallots } from '../../../logic/omnipaxos/model/ballot.js';
-import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { ballotsEqual, compareBallots } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
 import {
   readBatchBody,
   readStateBody,
   type BodyFailure,
   type StoredOperation,
-} from '../format/batch-codec.js';
-import type { ScannedRecord } from './log-scan.js';
-import { CLEAN_FLAG, RECORD_TYPES } from '../format/record.js';
-import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
-import { corruptData, unsupportedFormat } from '../format/storage-errors.js';
-import { applyOperations, EMPTY_STATE } from '../format/stored-state.js';
+} from '../format/batch-codec.ts';
+import type { ScannedRecord } from './log-scan.ts';
+import { CLEAN_FLAG, RECORD_TYPES } from '../format/record.ts';
+import { SEGMENT_HEADER_BYTES } from '../format/segment-header.ts';
+import { corruptData, unsupportedFormat } from '../format/storage-errors.ts';
+import { applyOperations, EMPTY_STATE } from '../format/stored-state.ts';
 
 export type ReplayedRecord =
   | { readonly kind: 'state'; readonly state: StoredState }

@@ -5,7 +5,7 @@
  * invalid record it trusts only headers with a valid checksum (D21).
  */
 
-import { align8, isZero } from '../format/little-endian.js';
+import { align8, isZero } from '../format/little-endian.ts';
 import {
   CLEAN_FLAG,
   isBodyIntact,
@@ -13,9 +13,9 @@ import {
   RECORD_HEADER_BYTES,
   RECORD_TYPES,
   type StoredRecordHeader,
-} from '../format/record.js';
-import { decide, type RecoveryCase, type RecoveryDecision } from './recovery-table.js';
-import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
+} from '../format/record.ts';
+import { decide, type RecoveryCase, type RecoveryDecision } from './recovery-table.ts';
+import { SEGMENT_HEADER_BYTES } from '../format/segment-header.ts';
 
 /**
  * The log sequence number that the next record must have, and the checksum of the previous record's

@@ -6,19 +6,19 @@
  * state (D7, D33). Recovery and inspection share this code, so they reject the same logs.
  */
 
-import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import { readStateBody } from '../format/batch-codec.js';
-import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
-import { bodyOf, LogReplay, type ReplayedRecord } from './log-replay.js';
-import { scanSegment, type ScannedRecord, type ScanPosition, type SegmentEnd } from './log-scan.js';
-import { isBodyIntact, readRecordHeader, RECORD_TYPES } from '../format/record.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { readStateBody } from '../format/batch-codec.ts';
+import { recordSeed, type DirectoryIdentity } from '../format/identity.ts';
+import { bodyOf, LogReplay, type ReplayedRecord } from './log-replay.ts';
+import { scanSegment, type ScannedRecord, type ScanPosition, type SegmentEnd } from './log-scan.ts';
+import { isBodyIntact, readRecordHeader, RECORD_TYPES } from '../format/record.ts';
 import {
   decodeSegmentHeader,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
   type SegmentName,
-} from '../format/segment-header.js';
-import { corruptData } from '../format/storage-errors.js';
+} from '../format/segment-header.ts';
+import { corruptData } from '../format/storage-errors.ts';
 
 export interface SegmentBytes {
   readonly bytes: Uint8Array;

@@ -7,26 +7,26 @@
  * disk (D18).
  */
 
-import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.js';
-import { logPathOf } from '../directory/data-directory.js';
-import { readTailNote, requireNotedRecord } from '../directory/tail-note.js';
-import { EntryIndex } from '../log/entry-index.js';
-import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
-import { recoverKept, type KeptSegment } from '../kept/kept-segments.js';
-import type { LogFiles } from '../log/log-files.js';
-import type { ReplayedRecord } from './log-replay.js';
-import { writtenEnd, type ScannedRecord, type SegmentEnd } from './log-scan.js';
-import { LogWalk } from './log-walk.js';
-import { rewriteTail, saveTornBytes } from './tail-rewrite.js';
-import type { LogHead } from '../format/record.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { FileSystem, FileSystemError, Logger } from '../../platform/ports/index.ts';
+import { logPathOf } from '../directory/data-directory.ts';
+import { readTailNote, requireNotedRecord } from '../directory/tail-note.ts';
+import { EntryIndex } from '../log/entry-index.ts';
+import { recordSeed, type DirectoryIdentity } from '../format/identity.ts';
+import { recoverKept, type KeptSegment } from '../kept/kept-segments.ts';
+import type { LogFiles } from '../log/log-files.ts';
+import type { ReplayedRecord } from './log-replay.ts';
+import { writtenEnd, type ScannedRecord, type SegmentEnd } from './log-scan.ts';
+import { LogWalk } from './log-walk.ts';
+import { rewriteTail, saveTornBytes } from './tail-rewrite.ts';
+import type { LogHead } from '../format/record.ts';
 import {
   parseSegmentFileName,
   SEGMENT_HEADER_BYTES,
   type SegmentName,
-} from '../format/segment-header.js';
-import type { OpenSegment, RecordsEnd } from '../log/segment-writer.js';
-import { corruptData, dataMissing, ShortLogError, withIo } from '../format/storage-errors.js';
+} from '../format/segment-header.ts';
+import type { OpenSegment, RecordsEnd } from '../log/segment-writer.ts';
+import { corruptData, dataMissing, ShortLogError, withIo } from '../format/storage-errors.ts';
 
 export interface RecoveryOptions {
   readonly fileSystem: FileSystem;

@@ -8,12 +8,12 @@
  * the rename leaves the old file.
  */
 
-import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { FileSystem } from '../../platform/ports/index.js';
-import { isOutOfSpace } from '../../../base/system-error.js';
-import { parentOf, writeNewFile } from '../../platform/replace-file.js';
-import { stateDraft } from '../format/batch-codec.js';
-import type { ScanPosition } from './log-scan.js';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { FileSystem } from '../../platform/ports/index.ts';
+import { isOutOfSpace } from '../../../base/system-error.ts';
+import { parentOf, writeNewFile } from '../../platform/replace-file.ts';
+import { stateDraft } from '../format/batch-codec.ts';
+import type { ScanPosition } from './log-scan.ts';
 import {
   MARK_RESERVE_BYTES,
   markDraft,
@@ -22,8 +22,8 @@ import {
   writeRecord,
   type LogHead,
   type RecordDraft,
-} from '../format/record.js';
-import { SEGMENT_HEADER_BYTES } from '../format/segment-header.js';
+} from '../format/record.ts';
+import { SEGMENT_HEADER_BYTES } from '../format/segment-header.ts';
 
 /** The space to allocate if a whole segment does not fit. Elections must still write records. */
 const MIN_FREE_BYTES = 64 * 1024;

@@ -1,15 +1,15 @@
 /** The only check of a log whose files are not watched, as in the library (D50). */
 
-import { isOutOfSpace } from '../../../base/system-error.js';
-import type { FileSystem } from '../../platform/ports/index.js';
-import { parentOf } from '../../platform/replace-file.js';
-import { TailNote } from '../directory/tail-note.js';
-import type { DirectoryIdentity } from '../format/identity.js';
-import { RECORD_HEADER_BYTES } from '../format/record.js';
-import { corruptData } from '../format/storage-errors.js';
-import type { SegmentWriter } from '../log/segment-writer.js';
-import { isLastHeader } from './file-contents.js';
-import { readDirId } from './ownership.js';
+import { isOutOfSpace } from '../../../base/system-error.ts';
+import type { FileSystem } from '../../platform/ports/index.ts';
+import { parentOf } from '../../platform/replace-file.ts';
+import { TailNote } from '../directory/tail-note.ts';
+import type { DirectoryIdentity } from '../format/identity.ts';
+import { RECORD_HEADER_BYTES } from '../format/record.ts';
+import { corruptData } from '../format/storage-errors.ts';
+import type { SegmentWriter } from '../log/segment-writer.ts';
+import { isLastHeader } from './file-contents.ts';
+import { readDirId } from './ownership.ts';
 
 interface Directory {
   readonly fileSystem: FileSystem;

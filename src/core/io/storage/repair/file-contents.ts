@@ -1,20 +1,20 @@
 /** Compares the contents of a file with what the node has written (D50). */
 
-import { hasEqualBytes } from '../../../base/bytes.js';
-import { FILL_BYTES } from '../../../base/limits.js';
-import { errorIdOf } from '../../../base/errors.js';
-import type { FileHandle } from '../../platform/ports/index.js';
-import type { DiskCall } from '../directory/background-calls.js';
-import { recordSeed, type DirectoryIdentity } from '../format/identity.js';
-import { align8, isZero } from '../format/little-endian.js';
-import { isBodyIntact, readRecordHeader, RECORD_HEADER_BYTES } from '../format/record.js';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import { FILL_BYTES } from '../../../base/limits.ts';
+import { errorIdOf } from '../../../base/errors.ts';
+import type { FileHandle } from '../../platform/ports/index.ts';
+import type { DiskCall } from '../directory/background-calls.ts';
+import { recordSeed, type DirectoryIdentity } from '../format/identity.ts';
+import { align8, isZero } from '../format/little-endian.ts';
+import { isBodyIntact, readRecordHeader, RECORD_HEADER_BYTES } from '../format/record.ts';
 import {
   decodeSegmentHeader,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
-} from '../format/segment-header.js';
-import type { RecordsEnd } from '../log/segment-writer.js';
-import { scanSegment } from '../recovery/log-scan.js';
+} from '../format/segment-header.ts';
+import type { RecordsEnd } from '../log/segment-writer.ts';
+import { scanSegment } from '../recovery/log-scan.ts';
 
 /** If more was written since the last read-back, only the first and the last header are read. */
 const READ_BACK_BYTES = 256 * 1024;

@@ -1,18 +1,18 @@
 /** Examines one segment or snapshot, and puts its contents back under its name (D50). */
 
-import { FILL_BYTES } from '../../../base/limits.js';
+import { FILL_BYTES } from '../../../base/limits.ts';
 import type {
   FileHandle,
   FileStatus,
   FileSystem,
   FileSystemError,
   Logger,
-} from '../../platform/ports/index.js';
-import { parentOf } from '../../platform/replace-file.js';
-import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
-import type { DirectoryIdentity } from '../format/identity.js';
-import { corruptData } from '../format/storage-errors.js';
-import type { RecordsEnd, SegmentWriter } from '../log/segment-writer.js';
+} from '../../platform/ports/index.ts';
+import { parentOf } from '../../platform/replace-file.ts';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.ts';
+import type { DirectoryIdentity } from '../format/identity.ts';
+import { corruptData } from '../format/storage-errors.ts';
+import type { RecordsEnd, SegmentWriter } from '../log/segment-writer.ts';
 import {
   comparing,
   reading,
@@ -20,8 +20,8 @@ import {
   sampleOf,
   verifyingRecords,
   verifyingSegment,
-} from './file-contents.js';
-import { stampOf, type NeededFile, type NeededFiles } from './needed-files.js';
+} from './file-contents.ts';
+import { stampOf, type NeededFile, type NeededFiles } from './needed-files.ts';
 
 export interface FileRestorerOptions {
   readonly fileSystem: FileSystem;

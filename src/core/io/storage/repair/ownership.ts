@@ -1,9 +1,9 @@
 /** Tells whether a data directory still belongs to the process that has opened it. */
 
-import { errorIdOf } from '../../../base/errors.js';
-import { GUARD_FILE, type FileSystem, type FileSystemError } from '../../platform/ports/index.js';
-import { IDENTITY_FILE } from '../directory/data-directory.js';
-import { decodeIdentity } from '../format/identity.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import { GUARD_FILE, type FileSystem, type FileSystemError } from '../../platform/ports/index.ts';
+import { IDENTITY_FILE } from '../directory/data-directory.ts';
+import { decodeIdentity } from '../format/identity.ts';
 
 /**
  * `gone` means removed, exchanged or emptied, and `copy` means exchanged for a copy of itself that no

@@ -1,13 +1,13 @@
 /** Keeps IDENTITY and `members.json` in memory, because a start rejects damage to either (D50). */
 
-import { isShortage } from '../../../base/system-error.js';
-import type { FileStatus, FileSystem } from '../../platform/ports/index.js';
-import { replaceFile } from '../../platform/replace-file.js';
-import { IDENTITY_FILE, MEMBERSHIP_FILE } from '../directory/data-directory.js';
-import { readMembershipFile } from '../directory/membership-file.js';
-import type { DirectoryIdentity } from '../format/identity.js';
-import { stampOf } from './needed-files.js';
-import { readDirId } from './ownership.js';
+import { isShortage } from '../../../base/system-error.ts';
+import type { FileStatus, FileSystem } from '../../platform/ports/index.ts';
+import { replaceFile } from '../../platform/replace-file.ts';
+import { IDENTITY_FILE, MEMBERSHIP_FILE } from '../directory/data-directory.ts';
+import { readMembershipFile } from '../directory/membership-file.ts';
+import type { DirectoryIdentity } from '../format/identity.ts';
+import { stampOf } from './needed-files.ts';
+import { readDirId } from './ownership.ts';
 
 interface SmallFile {
   readonly path: string;

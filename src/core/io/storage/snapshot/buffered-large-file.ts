@@ -4,7 +4,7 @@
  * Each piece is synced before the next is written, as many dirty pages would delay the log's syncs.
  */
 
-import type { FileHandle, LargeFile, ReadDone } from '../../platform/ports/index.js';
+import type { FileHandle, LargeFile, ReadDone } from '../../platform/ports/index.ts';
 
 type Done = (error: Error | undefined) => void;
 

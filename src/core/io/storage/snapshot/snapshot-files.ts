@@ -6,23 +6,23 @@
  * other error of a read or a write stops the storage (D17).
  */
 
-import { assert } from '../../../base/assert.js';
-import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import type { AsyncFiles } from '../../platform/ports/async-files.js';
-import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.js';
-import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
-import { BufferedLargeFile } from './buffered-large-file.js';
+import { assert } from '../../../base/assert.ts';
+import { SNAPSHOT_RUN_BYTES } from '../../../base/limits.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { AsyncFiles } from '../../platform/ports/async-files.ts';
+import type { FileSystem, LargeFile, LargeFiles, Logger } from '../../platform/ports/index.ts';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.ts';
+import { BufferedLargeFile } from './buffered-large-file.ts';
 import {
   snapshotFile,
   snapshotFileName,
   snapshotIdxOf,
   snapshotPathOf,
-} from '../directory/data-directory.js';
-import type { FileRepair } from '../repair/file-repair.js';
-import type { SnapshotReader, SnapshotWriter } from './snapshot-store.js';
-import { FileSnapshotWriter } from './snapshot-writer.js';
-import { ioError, missingSnapshot, withIo } from '../format/storage-errors.js';
+} from '../directory/data-directory.ts';
+import type { FileRepair } from '../repair/file-repair.ts';
+import type { SnapshotReader, SnapshotWriter } from './snapshot-store.ts';
+import { FileSnapshotWriter } from './snapshot-writer.ts';
+import { ioError, missingSnapshot, withIo } from '../format/storage-errors.ts';
 
 export interface SnapshotFilesOptions {
   readonly fileSystem: FileSystem;

@@ -5,17 +5,17 @@
  * snapshot is removed until the log durably refers to the snapshot that replaces it (D33).
  */
 
-import { assert } from '../../../base/assert.js';
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
-import { BackgroundCalls } from '../directory/background-calls.js';
-import { logPathOf, requireSnapshots } from '../directory/data-directory.js';
-import type { DiskReserve } from '../directory/disk-reserve.js';
-import type { DirectoryIdentity } from '../format/identity.js';
-import type { UndoFiles } from '../kept/undo-files.js';
-import { LogTrimmer, type LogTrimmerOptions, type Trim } from './log-trimmer.js';
-import type { StoragePorts } from '../format/persistent-storage-config.js';
-import { SnapshotFiles } from './snapshot-files.js';
-import type { SnapshotReader, SnapshotStore, SnapshotWriter } from './snapshot-store.js';
+import { assert } from '../../../base/assert.ts';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
+import { BackgroundCalls } from '../directory/background-calls.ts';
+import { logPathOf, requireSnapshots } from '../directory/data-directory.ts';
+import type { DiskReserve } from '../directory/disk-reserve.ts';
+import type { DirectoryIdentity } from '../format/identity.ts';
+import type { UndoFiles } from '../kept/undo-files.ts';
+import { LogTrimmer, type LogTrimmerOptions, type Trim } from './log-trimmer.ts';
+import type { StoragePorts } from '../format/persistent-storage-config.ts';
+import { SnapshotFiles } from './snapshot-files.ts';
+import type { SnapshotReader, SnapshotStore, SnapshotWriter } from './snapshot-store.ts';
 
 export interface SnapshotKeeperOptions extends Pick<
   LogTrimmerOptions,

@@ -6,7 +6,7 @@
  * that the log does not refer to has no effect, and is removed at the next start (D34).
  */
 
-import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.js';
+import type { LogIndex } from '../../../logic/omnipaxos/model/ballot.ts';
 
 /**
  * Always called asynchronously. OMNIKV_DISK_FULL aborts only this snapshot, and its file is removed

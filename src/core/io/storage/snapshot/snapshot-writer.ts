@@ -5,17 +5,17 @@
  * exception is a new copy of the log's current snapshot, which stays once it has been renamed.
  */
 
-import { assert } from '../../../base/assert.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { AsyncFiles } from '../../platform/ports/async-files.js';
-import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.js';
-import { isMissingFile, isOutOfSpace } from '../../../base/system-error.js';
-import { crc32 } from '../../../base/codec/checksum.js';
-import { parentOf } from '../../platform/replace-file.js';
-import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.js';
-import type { FileRepair } from '../repair/file-repair.js';
-import type { SnapshotDone, SnapshotWriter } from './snapshot-store.js';
-import { corruptData, DamageError, dataMissing, ioError } from '../format/storage-errors.js';
+import { assert } from '../../../base/assert.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { AsyncFiles } from '../../platform/ports/async-files.ts';
+import type { FileSystem, LargeFile, Logger } from '../../platform/ports/index.ts';
+import { isMissingFile, isOutOfSpace } from '../../../base/system-error.ts';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { parentOf } from '../../platform/replace-file.ts';
+import { removing, type BackgroundCalls, type DiskCall } from '../directory/background-calls.ts';
+import type { FileRepair } from '../repair/file-repair.ts';
+import type { SnapshotDone, SnapshotWriter } from './snapshot-store.ts';
+import { corruptData, DamageError, dataMissing, ioError } from '../format/storage-errors.ts';
 
 export interface FileSnapshotWriterOptions {
   readonly fileSystem: FileSystem;

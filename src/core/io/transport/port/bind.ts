@@ -6,14 +6,14 @@
 import { once } from 'node:events';
 import { isIP, type AddressInfo, type Server } from 'node:net';
 
-import type { Advice } from '../../../base/advice/index.js';
-import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { isError, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { realScheduler } from '../../platform/node/real-time.js';
-import type { Logger, Timer } from '../../platform/ports/index.js';
-import { systemError } from '../../../base/system-error.js';
-import type { Resolution } from '../tls/host-resolver.js';
-import { systemResolver } from '../tls/system-resolver.js';
+import type { Advice } from '../../../base/advice/index.ts';
+import { formatEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { isError, OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { realScheduler } from '../../platform/node/real-time.ts';
+import type { Logger, Timer } from '../../platform/ports/index.ts';
+import { systemError } from '../../../base/system-error.ts';
+import type { Resolution } from '../tls/host-resolver.ts';
+import { systemResolver } from '../tls/system-resolver.ts';
 
 const RETRY_MS = 250;
 

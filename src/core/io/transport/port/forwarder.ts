@@ -9,12 +9,12 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
-import type { TcpEndpoint } from '../../../base/endpoint.js';
-import { isError } from '../../../base/errors.js';
-import type { Identity } from '../../../base/identity.js';
-import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Scheduler } from '../../platform/ports/index.js';
-import { TcpConnect } from '../tls/tcp-connect.js';
+import type { TcpEndpoint } from '../../../base/endpoint.ts';
+import { isError } from '../../../base/errors.ts';
+import type { Identity } from '../../../base/identity.ts';
+import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Scheduler } from '../../platform/ports/index.ts';
+import { TcpConnect } from '../tls/tcp-connect.ts';
 
 export interface ForwarderOptions {
   /** The address of a node of this cluster. Undefined if it has none, or if the caller is rejected. */

@@ -11,8 +11,8 @@
 
 import type { Socket } from 'node:net';
 
-import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
+import { NETWORK_HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Scheduler, Timer } from '../../platform/ports/index.ts';
 
 const MAX_ACTIVE_HANDSHAKES = 4;
 /** A handshake that takes longer is waiting for the network, and no longer counts as active. */

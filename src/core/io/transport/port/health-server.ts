@@ -9,9 +9,9 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { tcpEndpoint } from '../../../base/endpoint.js';
-import type { Logger } from '../../platform/ports/index.js';
-import { AddressWait, bind } from './bind.js';
+import { tcpEndpoint } from '../../../base/endpoint.ts';
+import type { Logger } from '../../platform/ports/index.ts';
+import { AddressWait, bind } from './bind.ts';
 
 export interface HealthSource {
   /** Returns the metrics in the Prometheus text format. */

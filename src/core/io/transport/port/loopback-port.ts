@@ -2,10 +2,10 @@
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import type { Logger } from '../../platform/ports/index.js';
-import { bind, MissingAddressError } from './bind.js';
+import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.ts';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import type { Logger } from '../../platform/ports/index.ts';
+import { bind, MissingAddressError } from './bind.ts';
 
 const IPV4 = '127.0.0.1';
 const IPV6 = '::1';

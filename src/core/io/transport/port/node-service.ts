@@ -5,16 +5,16 @@
  * frames are those of a `PskService`.
  */
 
-import type { TcpEndpoint } from '../../../base/endpoint.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import type { CertifiedIdentity, Credentials, NodeIdentity } from '../../../base/identity.js';
-import { MAX_PSK_FRAME_BYTES } from '../../../base/limits.js';
-import { FRAME_KIND } from '../../../logic/wire/index.js';
-import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.js';
-import type { Scheduler } from '../../platform/ports/index.js';
-import { FrameSocket } from '../frame-socket.js';
-import { connectTls, contextOf } from '../tls/tls-connect.js';
-import { claimedNode, nodeOfAuthority } from '../tls/tls-context.js';
+import type { TcpEndpoint } from '../../../base/endpoint.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { CertifiedIdentity, Credentials, NodeIdentity } from '../../../base/identity.ts';
+import { MAX_PSK_FRAME_BYTES } from '../../../base/limits.ts';
+import { FRAME_KIND } from '../../../logic/wire/index.ts';
+import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.ts';
+import type { Scheduler } from '../../platform/ports/index.ts';
+import { FrameSocket } from '../frame-socket.ts';
+import { connectTls, contextOf } from '../tls/tls-connect.ts';
+import { claimedNode, nodeOfAuthority } from '../tls/tls-context.ts';
 
 export interface ServiceCaller {
   /** The service must check the cluster and the role itself. */

@@ -1,9 +1,9 @@
-import type { TcpEndpoint } from '../../../base/endpoint.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
-import type { HostResolver } from '../tls/host-resolver.js';
-import type { TcpConnectOptions } from '../tls/tcp-connect.js';
-import { connectTls } from '../tls/tls-connect.js';
-import { authenticate } from '../tls/tls-context.js';
+import type { TcpEndpoint } from '../../../base/endpoint.ts';
+import type { Scheduler, Timer } from '../../platform/ports/index.ts';
+import type { HostResolver } from '../tls/host-resolver.ts';
+import type { TcpConnectOptions } from '../tls/tcp-connect.ts';
+import { connectTls } from '../tls/tls-connect.ts';
+import { authenticate } from '../tls/tls-context.ts';
 
 /** The kernel accepts a connection at once, but an overloaded node may need long for its handshake. */
 const HANDSHAKE_MS = 20_000;

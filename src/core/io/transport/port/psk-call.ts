@@ -2,21 +2,21 @@
 
 import type { TLSSocket } from 'node:tls';
 
-import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
 import {
   MAX_PSK_FRAME_BYTES,
   NETWORK_HANDSHAKE_TIMEOUT_MS,
   PSK_TIMEOUT_MS,
-} from '../../../base/limits.js';
-import type { Scheduler } from '../../platform/ports/index.js';
-import { FRAME_KIND } from '../../../logic/wire/index.js';
-import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.js';
-import { FrameSocket } from '../frame-socket.js';
-import { systemResolver } from '../tls/system-resolver.js';
-import type { TcpConnectOptions } from '../tls/tcp-connect.js';
-import { connectTls, describeTlsError, isNotTls } from '../tls/tls-connect.js';
-import { contextOptions, loadTls } from '../tls/tls-context.js';
+} from '../../../base/limits.ts';
+import type { Scheduler } from '../../platform/ports/index.ts';
+import { FRAME_KIND } from '../../../logic/wire/index.ts';
+import { decodePskReply, encodePskRequest } from '../../../logic/wire/psk-codec.ts';
+import { FrameSocket } from '../frame-socket.ts';
+import { systemResolver } from '../tls/system-resolver.ts';
+import type { TcpConnectOptions } from '../tls/tcp-connect.ts';
+import { connectTls, describeTlsError, isNotTls } from '../tls/tls-connect.ts';
+import { contextOptions, loadTls } from '../tls/tls-context.ts';
 
 /** OpenSSL uses a key from Node's callback only with a cipher suite whose hash is SHA-256. */
 const CIPHERS = 'TLS_AES_128_GCM_SHA256';

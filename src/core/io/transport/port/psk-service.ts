@@ -6,13 +6,13 @@
 
 import type { Socket } from 'node:net';
 
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_PSK_FRAME_BYTES } from '../../../base/limits.js';
-import type { Logger, Scheduler } from '../../platform/ports/index.js';
-import { FRAME_KIND } from '../../../logic/wire/index.js';
-import { encodePskReply } from '../../../logic/wire/psk-codec.js';
-import { FrameSocket } from '../frame-socket.js';
-import { remoteHostOf } from '../remote-host.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_PSK_FRAME_BYTES } from '../../../base/limits.ts';
+import type { Logger, Scheduler } from '../../platform/ports/index.ts';
+import { FRAME_KIND } from '../../../logic/wire/index.ts';
+import { encodePskReply } from '../../../logic/wire/psk-codec.ts';
+import { FrameSocket } from '../frame-socket.ts';
+import { remoteHostOf } from '../remote-host.ts';
 
 export interface PskService {
   /**

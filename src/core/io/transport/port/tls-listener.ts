@@ -14,23 +14,23 @@
 import { createServer, type Server } from 'node:net';
 import type { SecureContext, Server as TlsServer, TLSSocket } from 'node:tls';
 
-import { hasEqualBytes } from '../../../base/bytes.js';
-import type { TcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import type { CertifiedIdentity, Credentials } from '../../../base/identity.js';
-import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Clock, Logger, Scheduler } from '../../platform/ports/index.js';
-import { encodeHelloReply } from '../../../logic/wire/index.js';
-import { FrameSocket } from '../frame-socket.js';
-import { LogThrottle } from '../log-throttle.js';
-import { remoteHostOf } from '../remote-host.js';
-import { AddressWait, bind } from './bind.js';
-import { Forwarder, type ForwarderOptions } from './forwarder.js';
-import { HandshakeQueue } from './handshake-queue.js';
-import type { CallService } from './node-service.js';
-import { servePskRequest, type PskService } from './psk-service.js';
-import { TCP_OPTIONS } from '../tls/tcp-connect.js';
-import { describeTlsError } from '../tls/tls-connect.js';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import type { TcpEndpoint } from '../../../base/endpoint.ts';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import type { CertifiedIdentity, Credentials } from '../../../base/identity.ts';
+import { HANDSHAKE_TIMEOUT_MS, MAX_HANDSHAKE_BYTES, PSK_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Clock, Logger, Scheduler } from '../../platform/ports/index.ts';
+import { encodeHelloReply } from '../../../logic/wire/index.ts';
+import { FrameSocket } from '../frame-socket.ts';
+import { LogThrottle } from '../log-throttle.ts';
+import { remoteHostOf } from '../remote-host.ts';
+import { AddressWait, bind } from './bind.ts';
+import { Forwarder, type ForwarderOptions } from './forwarder.ts';
+import { HandshakeQueue } from './handshake-queue.ts';
+import type { CallService } from './node-service.ts';
+import { servePskRequest, type PskService } from './psk-service.ts';
+import { TCP_OPTIONS } from '../tls/tcp-connect.ts';
+import { describeTlsError } from '../tls/tls-connect.ts';
 import {
   authenticate,
   contextOptions,
@@ -39,7 +39,7 @@ import {
   issuerOfPeer,
   loadTls,
   type CertificateProblem,
-} from '../tls/tls-context.js';
+} from '../tls/tls-context.ts';
 
 export interface TlsListenerOptions {
   readonly endpoint: TcpEndpoint;

@@ -7,7 +7,7 @@
  * dial fails for any cause, and even then until a new result has arrived.
  */
 
-import type { Clock, Scheduler } from '../../platform/ports/index.js';
+import type { Clock, Scheduler } from '../../platform/ports/index.ts';
 
 /** A lookup that has run for this long counts as hanging. */
 const SLOW_LOOKUP_MS = 250;

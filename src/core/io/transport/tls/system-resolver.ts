@@ -1,7 +1,7 @@
 /** The process's one `HostResolver`. It uses getaddrinfo, so /etc/hosts and search domains apply. */
 
-import { realClock, realScheduler } from '../../platform/node/real-time.js';
-import { HostResolver, type Lookup } from './host-resolver.js';
+import { realClock, realScheduler } from '../../platform/node/real-time.ts';
+import { HostResolver, type Lookup } from './host-resolver.ts';
 
 const lookup: Lookup = (host, done) => {
   process.getBuiltinModule('node:dns').lookup(host, { all: true }, (error, found) => {

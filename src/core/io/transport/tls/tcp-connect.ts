@@ -9,11 +9,11 @@
 
 import { createConnection, isIP, type Socket } from 'node:net';
 
-import type { TcpEndpoint } from '../../../base/endpoint.js';
-import { TCP_KEEP_ALIVE_MS, TCP_RETRY_MS } from '../../../base/limits.js';
-import type { Scheduler, Timer } from '../../platform/ports/index.js';
-import type { HostResolver, Resolution } from './host-resolver.js';
-import { systemResolver } from './system-resolver.js';
+import type { TcpEndpoint } from '../../../base/endpoint.ts';
+import { TCP_KEEP_ALIVE_MS, TCP_RETRY_MS } from '../../../base/limits.ts';
+import type { Scheduler, Timer } from '../../platform/ports/index.ts';
+import type { HostResolver, Resolution } from './host-resolver.ts';
+import { systemResolver } from './system-resolver.ts';
 
 const MAX_OPEN_ATTEMPTS = 3;
 

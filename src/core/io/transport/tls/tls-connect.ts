@@ -3,10 +3,10 @@
 import type { Socket } from 'node:net';
 import type { ConnectionOptions, SecureContext, TLSSocket } from 'node:tls';
 
-import { isError } from '../../../base/errors.js';
-import type { Credentials } from '../../../base/identity.js';
-import { TcpConnect, type TcpConnectOptions } from './tcp-connect.js';
-import { contextOptions, loadTls } from './tls-context.js';
+import { isError } from '../../../base/errors.ts';
+import type { Credentials } from '../../../base/identity.ts';
+import { TcpConnect, type TcpConnectOptions } from './tcp-connect.ts';
+import { contextOptions, loadTls } from './tls-context.ts';
 
 export interface TlsConnectHandlers {
   /** The handshake is complete, but the other end is not authenticated yet. */

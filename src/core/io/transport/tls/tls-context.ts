@@ -2,13 +2,13 @@
 
 import type * as Tls from 'node:tls';
 
-import { identityOfCertificate } from '../../certificates/certificate-fields.js';
+import { identityOfCertificate } from '../../certificates/certificate-fields.ts';
 import {
   describeIdentity,
   type Credentials,
   type Identity,
   type NodeIdentity,
-} from '../../../base/identity.js';
+} from '../../../base/identity.ts';
 
 /** Loads `node:tls` on first use, so that a process that uses no TCP never pays for it. */
 export function loadTls(): typeof Tls {

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
-import { parsePayload } from '../model/elements.js';
+import { parsePayload } from '../model/elements.ts';
 import type {
   Carrier,
   Job,
@@ -12,8 +12,8 @@ import type {
   StoredJob,
   Use,
   Write,
-} from '../model/carrier.js';
-import { bullQueue } from './queues.js';
+} from '../model/carrier.ts';
+import { bullQueue } from './queues.ts';
 
 /** Bounds the log entry of one step. */
 const MAX_REWRITTEN_JOBS = 20_000;

@@ -3,10 +3,10 @@
  * hold ids, and each job is the hash `PREFIX:NAME:ID`.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
-import { endsOf, numberIn, outcomesIn, parsePayload } from '../model/elements.js';
-import type { KeyReader } from '../model/key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Candidate, JobQueue, JobStore } from '../model/declaration.ts';
+import { endsOf, numberIn, outcomesIn, parsePayload } from '../model/elements.ts';
+import type { KeyReader } from '../model/key-reader.ts';
 
 /** The low 12 bits of a delayed job's score order the jobs of one millisecond. */
 const DUE = { of: 'due', scorePerMs: 0x1000 } as const;

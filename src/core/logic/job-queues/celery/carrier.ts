@@ -2,9 +2,9 @@
 
 import { inflateSync } from 'node:zlib';
 
-import { bytesIn, objectOf, parsePayload, type Payload } from '../model/elements.js';
-import { putBack, type Carrier, type Obstacle, type Write } from '../model/carrier.js';
-import { BINDINGS, celeryQueue, DEFAULT_SEPARATOR, messageOf } from './queues.js';
+import { bytesIn, objectOf, parsePayload, type Payload } from '../model/elements.ts';
+import { putBack, type Carrier, type Obstacle, type Write } from '../model/carrier.ts';
+import { BINDINGS, celeryQueue, DEFAULT_SEPARATOR, messageOf } from './queues.ts';
 
 const MAX_BODY_BYTES = 64 * 1_024 * 1_024;
 const RESULT_PREFIX = 'celery-task-meta-';

@@ -4,8 +4,8 @@
  * fetched from any queue are in the one hash `unacked`. Celery records no times, failures or pauses here.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Candidate, JobQueue, JobStore } from '../model/declaration.ts';
 import {
   bytesIn,
   endsOf,
@@ -13,8 +13,8 @@ import {
   objectOf,
   parsePayload,
   type Payload,
-} from '../model/elements.js';
-import type { KeyReader, WorkerReader } from '../model/key-reader.js';
+} from '../model/elements.ts';
+import type { KeyReader, WorkerReader } from '../model/key-reader.ts';
 
 export const DEFAULT_SEPARATOR = '\x06\x16';
 const STEPS = [1, 2, 3, 4, 5, 6, 7, 8, 9];

@@ -1,7 +1,7 @@
 /** Carries Laravel's jobs. A payload is the whole job, and batches are stored in the application's database. */
 
-import { putBack, type Carrier } from '../model/carrier.js';
-import { idOf } from './queues.js';
+import { putBack, type Carrier } from '../model/carrier.ts';
+import { idOf } from './queues.ts';
 
 export const LARAVEL: Carrier = {
   takesFrom: 'head',

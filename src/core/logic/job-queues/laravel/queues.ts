@@ -3,8 +3,8 @@
  * sorted sets below it. Laravel keeps failed jobs and pauses outside these keys.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue } from '../model/declaration.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Candidate, JobQueue } from '../model/declaration.ts';
 import {
   bytesIn,
   countExpired,
@@ -12,8 +12,8 @@ import {
   hasLease,
   numberIn,
   parsePayload,
-} from '../model/elements.js';
-import type { KeyReader } from '../model/key-reader.js';
+} from '../model/elements.ts';
+import type { KeyReader } from '../model/key-reader.ts';
 
 const NOTIFY = ':notify';
 

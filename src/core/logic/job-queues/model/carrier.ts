@@ -1,9 +1,9 @@
 /** What an undo knows about a job, and what it needs to know about each library to carry one. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments } from '../../redis-commands/model/command.js';
-import type { Candidate, JobQueue, JobStore } from './declaration.js';
-import type { KeyReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Arguments } from '../../redis-commands/model/command.ts';
+import type { Candidate, JobQueue, JobStore } from './declaration.ts';
+import type { KeyReader } from './key-reader.ts';
 
 /** Why a job is not carried. */
 export type Obstacle =

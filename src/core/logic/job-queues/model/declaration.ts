@@ -1,7 +1,7 @@
 /** How a job library declares its keys. `libraries.ts` lists the declarations. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { KeyReader, MessageReader, WorkerReader } from './key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { KeyReader, MessageReader, WorkerReader } from './key-reader.ts';
 
 export type LibraryName = 'BullMQ' | 'Bull' | 'Celery' | 'Sidekiq' | 'RQ' | 'Laravel';
 

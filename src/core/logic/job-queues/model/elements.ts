@@ -1,8 +1,8 @@
 /** Samples and parses the elements of a queue's keys. Any application can have written them. */
 
-import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, Outcomes } from './declaration.js';
-import type { KeyReader } from './key-reader.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { Candidate, Outcomes } from './declaration.ts';
+import type { KeyReader } from './key-reader.ts';
 
 export type Payload = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,6 @@
 /** What the declarations of the job libraries read, from a live cluster or from any other state. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 export interface StoredElement {
   readonly value: ByteString;

@@ -1,6 +1,6 @@
 /** Carries RQ's jobs. An id is random unless the application has chosen it, so a job keeps its id. */
 
-import type { JobQueue } from '../model/declaration.js';
+import type { JobQueue } from '../model/declaration.ts';
 import {
   putBack,
   type Carrier,
@@ -8,7 +8,7 @@ import {
   type JobFacts,
   type JobKeys,
   type StoredJob,
-} from '../model/carrier.js';
+} from '../model/carrier.ts';
 
 const FIELDS = ['created_at', 'dependency_id', 'group_id', 'rate_limit_key'];
 /** The keys about the earlier attempts of a job begin with these words. */

@@ -5,10 +5,10 @@
 
 import { inflateSync } from 'node:zlib';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, JobQueue, JobStore } from '../model/declaration.js';
-import { countExpired, endsOf, hasLease, outcomesIn } from '../model/elements.js';
-import type { KeyReader, MessageReader, StoredElement } from '../model/key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Candidate, JobQueue, JobStore } from '../model/declaration.ts';
+import { countExpired, endsOf, hasLease, outcomesIn } from '../model/elements.ts';
+import type { KeyReader, MessageReader, StoredElement } from '../model/key-reader.ts';
 
 const EXPIRY = { of: 'expiry', scorePerMs: 0.001 } as const;
 const REGISTRIES: readonly Omit<JobStore, 'key' | 'type'>[] = [

@@ -1,8 +1,8 @@
 /** Carries Sidekiq's jobs. A payload is the whole job, and its `jid` is random. */
 
-import { bytesIn, parsePayload } from '../model/elements.js';
-import { putBack, type Carrier, type Job } from '../model/carrier.js';
-import { idOf } from './queues.js';
+import { bytesIn, parsePayload } from '../model/elements.ts';
+import { putBack, type Carrier, type Job } from '../model/carrier.ts';
+import { idOf } from './queues.ts';
 
 /** Sidekiq Enterprise and sidekiq-unique-jobs keep the locks of such jobs in other keys. */
 const LOCK_FIELDS = ['unique_for', 'lock_digest', 'unique_digest'];

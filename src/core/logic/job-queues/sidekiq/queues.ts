@@ -3,10 +3,10 @@
  * sets `schedule`, `retry` and `dead` hold jobs of all queues, so each counts as a queue of its own.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Candidate, Failure, JobQueue, JobStore, Outcomes } from '../model/declaration.js';
-import { bytesIn, endsOf, numberIn, parsePayload } from '../model/elements.js';
-import type { KeyReader } from '../model/key-reader.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Candidate, Failure, JobQueue, JobStore, Outcomes } from '../model/declaration.ts';
+import { bytesIn, endsOf, numberIn, parsePayload } from '../model/elements.ts';
+import type { KeyReader } from '../model/key-reader.ts';
 
 const SHARED_SETS: readonly Omit<JobStore, 'key' | 'type'>[] = [
   { name: 'schedule', state: 'delayed', time: { of: 'due', scorePerMs: 0.001 } },

@@ -7,18 +7,18 @@
  * two passwords (N33); and every list stays within its limit.
  */
 
-import { MAX_PID } from '../../../base/limits.js';
-import type { Configuration } from '../../../base/membership.js';
-import type { AccessState, Denial, Invitation, Redemption, RosterNode } from '../model/access.js';
+import { MAX_PID } from '../../../base/limits.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import type { AccessState, Denial, Invitation, Redemption, RosterNode } from '../model/access.ts';
 import {
   MAX_GRANTS,
   MAX_INVITATIONS,
   MAX_ROSTER_NODES,
   MAX_USERS,
-} from '../model/format-constants.js';
-import type { Access, AccessChange } from '../operations/access.js';
-import type { ReplyTo } from '../operations/index.js';
-import { afterAccessChange, afterGrant, executeStep, isPresented } from './execute-authority.js';
+} from '../model/format-constants.ts';
+import type { Access, AccessChange } from '../operations/access.ts';
+import type { ReplyTo } from '../operations/index.ts';
+import { afterAccessChange, afterGrant, executeStep, isPresented } from './execute-authority.ts';
 
 export interface AccessContext {
   /** The log index of the entry. */

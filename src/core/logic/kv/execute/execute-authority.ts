@@ -7,7 +7,7 @@
  * current one before all have confirmed that they present the next (N37).
  */
 
-import type { AccessState, CertificateAccess, Denial, Grant, Roster } from '../model/access.js';
+import type { AccessState, CertificateAccess, Denial, Grant, Roster } from '../model/access.ts';
 import {
   NEVER_ROTATED,
   presentedIn,
@@ -17,9 +17,9 @@ import {
   type Phase,
   type Renewal,
   type Rotation,
-} from '../model/authority.js';
-import { MAX_RETIRED_AUTHORITIES } from '../model/format-constants.js';
-import type { AuthorityStep, StepOf } from '../operations/authority.js';
+} from '../model/authority.ts';
+import { MAX_RETIRED_AUTHORITIES } from '../model/format-constants.ts';
+import type { AuthorityStep, StepOf } from '../operations/authority.ts';
 
 type State = CertificateAccess & Pick<AccessState, 'authority'>;
 

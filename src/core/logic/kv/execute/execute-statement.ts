@@ -3,18 +3,18 @@
  * that fails changes nothing.
  */
 
-import { isMet, type Condition } from '../model/condition.js';
-import { MAX_TTL_MS } from '../model/format-constants.js';
-import type { KeySpace } from '../model/key-space.js';
-import { isEqualValue, isU64, type Value } from '../model/value.js';
-import { executeOldStatement } from '../old-logs/execute.js';
-import type { CompareAndSet } from '../operations/compare-and-set.js';
-import type { Decrement, Increment } from '../operations/counters.js';
-import type { Delete } from '../operations/delete.js';
-import type { ReplyTo, Statement } from '../operations/index.js';
-import type { Put } from '../operations/put.js';
-import type { StatementReply } from '../operations/replies.js';
-import type { Touch } from '../operations/touch.js';
+import { isMet, type Condition } from '../model/condition.ts';
+import { MAX_TTL_MS } from '../model/format-constants.ts';
+import type { KeySpace } from '../model/key-space.ts';
+import { isEqualValue, isU64, type Value } from '../model/value.ts';
+import { executeOldStatement } from '../old-logs/execute.ts';
+import type { CompareAndSet } from '../operations/compare-and-set.ts';
+import type { Decrement, Increment } from '../operations/counters.ts';
+import type { Delete } from '../operations/delete.ts';
+import type { ReplyTo, Statement } from '../operations/index.ts';
+import type { Put } from '../operations/put.ts';
+import type { StatementReply } from '../operations/replies.ts';
+import type { Touch } from '../operations/touch.ts';
 
 type ConditionFailed = Extract<StatementReply, { kind: 'conditionFailed' }>;
 

@@ -1,11 +1,11 @@
-import { isMet } from '../model/condition.js';
-import { MAX_TRANSACTION_BYTES, MAX_TRANSACTION_REPLY_BYTES } from '../model/format-constants.js';
-import { valueSizeBytes } from '../model/value.js';
-import type { ReplyTo, Statement, Transaction } from '../operations/index.js';
-import { isFailure, operationReplyBytes, type StatementReply } from '../operations/replies.js';
-import { transactionSizeBytes } from '../operations/transaction.js';
-import { executeStatement } from './execute-statement.js';
-import type { KeySpace } from '../model/key-space.js';
+import { isMet } from '../model/condition.ts';
+import { MAX_TRANSACTION_BYTES, MAX_TRANSACTION_REPLY_BYTES } from '../model/format-constants.ts';
+import { valueSizeBytes } from '../model/value.ts';
+import type { ReplyTo, Statement, Transaction } from '../operations/index.ts';
+import { isFailure, operationReplyBytes, type StatementReply } from '../operations/replies.ts';
+import { transactionSizeBytes } from '../operations/transaction.ts';
+import { executeStatement } from './execute-statement.ts';
+import type { KeySpace } from '../model/key-space.ts';
 
 /** What a transaction depends on, besides the keys. */
 export interface EntryContext {

@@ -3,13 +3,13 @@
  * that holds a collection, but cannot read or write it.
  */
 
-import { bytesOfText } from '../../../base/codec/byte-string.js';
-import type { Expiry, TtlChange } from '../model/expiry.js';
-import type { Value, VersionedValue } from '../model/value.js';
-import type { WrongType } from '../operations/replies.js';
-import type { RedisData, RedisEntry } from '../redis/redis-data.js';
-import { usageOf } from '../redis/model/values.js';
-import type { KeySpace } from '../model/key-space.js';
+import { bytesOfText } from '../../../base/codec/byte-string.ts';
+import type { Expiry, TtlChange } from '../model/expiry.ts';
+import type { Value, VersionedValue } from '../model/value.ts';
+import type { WrongType } from '../operations/replies.ts';
+import type { RedisData, RedisEntry } from '../redis/redis-data.ts';
+import { usageOf } from '../redis/model/values.ts';
+import type { KeySpace } from '../model/key-space.ts';
 
 /** What a native key holds in the Redis data, instead of a value. */
 export function redisEntryOf(redis: RedisData, key: string): RedisEntry | undefined {

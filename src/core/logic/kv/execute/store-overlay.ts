@@ -1,10 +1,10 @@
 /** Collects changes on top of the store, so that they can be measured, discarded or committed. */
 
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { expiryOfTtl, type Expiry, type TtlChange } from '../model/expiry.js';
-import { KEY_OVERHEAD_BYTES } from '../model/format-constants.js';
-import { valueSizeBytes, type Value, type VersionedValue } from '../model/value.js';
-import type { KeySpace } from '../model/key-space.js';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { expiryOfTtl, type Expiry, type TtlChange } from '../model/expiry.ts';
+import { KEY_OVERHEAD_BYTES } from '../model/format-constants.ts';
+import { valueSizeBytes, type Value, type VersionedValue } from '../model/value.ts';
+import type { KeySpace } from '../model/key-space.ts';
 
 interface Change {
   /** The new value, `removed`, or `unchanged` if only the expiry has changed. */

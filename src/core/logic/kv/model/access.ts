@@ -6,9 +6,9 @@
  * neither the log nor a snapshot (N20). Of a user's password it has only a hash.
  */
 
-import { bytesOfHex, hexOf } from '../../../base/bytes.js';
-import { bytesOfText, textOfBytes } from '../../../base/codec/byte-string.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.ts';
+import { bytesOfText, textOfBytes } from '../../../base/codec/byte-string.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
 import {
   list,
   oneOf,
@@ -20,9 +20,9 @@ import {
   uintUpTo,
   type Field,
   type Fields,
-} from '../../../base/codec/fields.js';
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { authorityStateField, type AuthorityState } from './authority.js';
+} from '../../../base/codec/fields.ts';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { authorityStateField, type AuthorityState } from './authority.ts';
 import {
   MAX_ADDRESS_BYTES,
   MAX_GRANT_PREFIX_BYTES,
@@ -36,10 +36,10 @@ import {
   REDIS_DATABASES,
   REDIS_LEVEL,
   LARGE_DATA_LEVEL,
-} from './format-constants.js';
-import { joinPrefixes, splitPrefixes, withoutOverlaps, type Prefixes } from './prefixes.js';
-import type { Role } from './rights.js';
-import { usage, type Violation } from './validate.js';
+} from './format-constants.ts';
+import { joinPrefixes, splitPrefixes, withoutOverlaps, type Prefixes } from './prefixes.ts';
+import type { Role } from './rights.ts';
+import { usage, type Violation } from './validate.ts';
 
 /** The names that a client may use. `limitedTo` creates this, and `prefixesOf` reads it. */
 export interface PrefixLimit {

@@ -17,13 +17,13 @@ import {
   record,
   text,
   uint,
-} from '../../../base/codec/fields.js';
+} from '../../../base/codec/fields.ts';
 import {
   MAX_AUTHORITY_CERTIFICATE_BYTES,
   MAX_GRANTS,
   MAX_LISTED_NODES,
   MAX_RETIRED_AUTHORITIES,
-} from './format-constants.js';
+} from './format-constants.ts';
 
 export interface PublicAuthority {
   /** The SHA-256 of the public key, in hex. */

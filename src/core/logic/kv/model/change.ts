@@ -7,10 +7,10 @@
  *     change: index | 1 put, 2 delete, 3 expiry, 4 displacement | key | the value of a put
  */
 
-import { decodeAll, type Decoded } from '../../../base/codec/decoded.js';
-import { oneOf } from '../../../base/codec/fields.js';
-import { readKey, readValue } from './value-codec.js';
-import type { Value } from './value.js';
+import { decodeAll, type Decoded } from '../../../base/codec/decoded.ts';
+import { oneOf } from '../../../base/codec/fields.ts';
+import { readKey, readValue } from './value-codec.ts';
+import type { Value } from './value.ts';
 
 /** `index` is that of the log entry. For a put it is also the key's new version. */
 export type KeyChange =

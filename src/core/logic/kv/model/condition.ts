@@ -1,11 +1,11 @@
 /** Conditions on one key: their meaning, limits and encoding. */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { notKnown } from '../../../base/codec/decode-failure.js';
-import { checkValue, type Violation } from './validate.js';
-import { readValue, writeValue } from './value-codec.js';
-import { isEqualValue, valueSizeBytes, type Value, type VersionedValue } from './value.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { notKnown } from '../../../base/codec/decode-failure.ts';
+import { checkValue, type Violation } from './validate.ts';
+import { readValue, writeValue } from './value-codec.ts';
+import { isEqualValue, valueSizeBytes, type Value, type VersionedValue } from './value.ts';
 
 export type Condition =
   | { readonly kind: 'absent' }

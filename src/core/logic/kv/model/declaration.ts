@@ -5,11 +5,11 @@
  * independent model, which follows the documented behaviour and not that code.
  */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
-import type { Reach, Role } from './rights.js';
-import type { Violation } from './validate.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.ts';
+import type { Reach, Role } from './rights.ts';
+import type { Violation } from './validate.ts';
 
 export interface Encoding<O> {
   /** The number on disk and on the wire. Its meaning never changes (O1). */

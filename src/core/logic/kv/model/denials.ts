@@ -1,8 +1,8 @@
 /** The errors for access changes that had no effect. */
 
-import { OmnikvError, type ErrorId } from '../../../base/errors.js';
-import type { Denial } from './access.js';
-import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES, MAX_USERS } from './format-constants.js';
+import { OmnikvError, type ErrorId } from '../../../base/errors.ts';
+import type { Denial } from './access.ts';
+import { MAX_GRANTS, MAX_INVITATIONS, MAX_ROSTER_NODES, MAX_USERS } from './format-constants.ts';
 
 const ERRORS: Record<Denial, readonly [ErrorId, string]> = {
   unknownInvitation: [

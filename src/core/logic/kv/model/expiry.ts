@@ -7,11 +7,11 @@
  * write itself may be hours old.
  */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { MAX_LONG_TTL_MS, MAX_TTL_MS } from './format-constants.js';
-import type { Violation } from './validate.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { MAX_LONG_TTL_MS, MAX_TTL_MS } from './format-constants.ts';
+import type { Violation } from './validate.ts';
 
 /**
  * One number, because a store has one for each of millions of keys. 0 means no expiry. A negative

@@ -1,6 +1,6 @@
 /** What strings and values take on V8's heap. */
 
-import type { Value } from './value.js';
+import type { Value } from './value.ts';
 
 /** The header and padding of a string, and the reference to it. */
 const STRING_OVERHEAD_BYTES = 32;

@@ -1,5 +1,5 @@
-import type { Expiry, TtlChange } from './expiry.js';
-import type { Value, VersionedValue } from './value.js';
+import type { Expiry, TtlChange } from './expiry.ts';
+import type { Value, VersionedValue } from './value.ts';
 
 /**
  * The keys as an operation sees them: the store itself, or an overlay that adds a transaction's

@@ -14,10 +14,10 @@ import {
   readByteString,
   writeByteString,
   type ByteString,
-} from '../../../base/codec/byte-string.js';
-import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
-import { stringHeapBytes, utf8HeapBytes } from './heap-size.js';
-import type { EncodedValue, Value } from './value.js';
+} from '../../../base/codec/byte-string.ts';
+import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.ts';
+import { stringHeapBytes, utf8HeapBytes } from './heap-size.ts';
+import type { EncodedValue, Value } from './value.ts';
 
 /** A write copies a string of up to this length whole. Every `PagedString` is longer. */
 export const MAX_UNPAGED_BYTES = 16 * 1_024;

@@ -5,7 +5,7 @@
  * The functions work on text and on byte strings alike, unless their types say otherwise.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 /** At least one prefix, of which none begins with another. The empty prefix covers every name. */
 export type Prefixes = readonly string[];

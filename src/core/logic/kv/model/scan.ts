@@ -1,4 +1,4 @@
-import type { VersionedValue } from './value.js';
+import type { VersionedValue } from './value.ts';
 
 /** Keys are ordered by their UTF-8 bytes. */
 export interface ScanRange {

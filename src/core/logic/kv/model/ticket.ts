@@ -3,10 +3,10 @@
  * of arrival. The first `limit` tickets hold the lock.
  */
 
-import { optional, uint, type Fields } from '../../../base/codec/fields.js';
-import type { Expiry } from './expiry.js';
-import { MAX_LABEL_BYTES } from './format-constants.js';
-import { keyField } from './value-codec.js';
+import { optional, uint, type Fields } from '../../../base/codec/fields.ts';
+import type { Expiry } from './expiry.ts';
+import { MAX_LABEL_BYTES } from './format-constants.ts';
+import { keyField } from './value-codec.ts';
 
 export interface Ticket {
   /** The log index of the `acquire` that created it. */

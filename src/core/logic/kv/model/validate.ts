@@ -5,16 +5,16 @@
  * A check reports what is wrong and repairs nothing: no value is truncated, trimmed or replaced.
  */
 
-import { OmnikvError, type ErrorId } from '../../../base/errors.js';
+import { OmnikvError, type ErrorId } from '../../../base/errors.ts';
 import {
   MAX_CLIENT_FRAME_BYTES,
   MAX_KEY_BYTES,
   MAX_KEYS_PER_DELETE,
   MAX_VALUE_BYTES,
-} from '../../../base/limits.js';
-import type { ScanRange } from './scan.js';
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { isU64, MAX_U64, valueSizeBytes, type Value } from './value.js';
+} from '../../../base/limits.ts';
+import type { ScanRange } from './scan.ts';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { isU64, MAX_U64, valueSizeBytes, type Value } from './value.ts';
 
 export interface Violation {
   readonly code: ErrorId;

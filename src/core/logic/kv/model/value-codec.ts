@@ -10,13 +10,13 @@
  *     versioned: version | value
  */
 
-import type { EncodedValue, VersionedValue, Value } from './value.js';
-import { checkKey, checkKeys, checkValue, refuse } from './validate.js';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../../base/limits.js';
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
-import type { Field } from '../../../base/codec/fields.js';
+import type { EncodedValue, VersionedValue, Value } from './value.ts';
+import { checkKey, checkKeys, checkValue, refuse } from './validate.ts';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE, MAX_VALUE_BYTES } from '../../../base/limits.ts';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.ts';
+import type { Field } from '../../../base/codec/fields.ts';
 
 export const VALUE_KIND = { u64: 1, text: 2, bytes: 3 } as const satisfies Record<
   Value['kind'],

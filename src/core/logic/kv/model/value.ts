@@ -5,8 +5,8 @@
  * `+1` and `1e3`, so that no input changes silently.
  */
 
-import { hasEqualBytes } from '../../../base/bytes.js';
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
 
 export type Value =
   /** An exact integer from 0 to 2^64 - 1. */

@@ -5,14 +5,14 @@
  * never change, or an old log would replay to another state.
  */
 
-import { timeLeftMs } from '../model/expiry.js';
-import { MAX_TTL_MS } from '../model/format-constants.js';
-import type { KeySpace } from '../model/key-space.js';
-import { isI64 } from '../model/signed.js';
-import type { Value } from '../model/value.js';
-import type { Guard } from './guard.js';
-import type { Add, Copy, Prolong } from './redis-statements.js';
-import { hasSameBytes, i64OfValue, valueOfI64 } from './redis-values.js';
+import { timeLeftMs } from '../model/expiry.ts';
+import { MAX_TTL_MS } from '../model/format-constants.ts';
+import type { KeySpace } from '../model/key-space.ts';
+import { isI64 } from '../model/signed.ts';
+import type { Value } from '../model/value.ts';
+import type { Guard } from './guard.ts';
+import type { Add, Copy, Prolong } from './redis-statements.ts';
+import { hasSameBytes, i64OfValue, valueOfI64 } from './redis-values.ts';
 
 /** The members of `StatementReply` that these statements return. */
 type OldReply =

@@ -5,13 +5,13 @@
  * transaction. Only the Redis gateway of release 0.2.0 wrote it.
  */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import { oneOf, type Field } from '../../../base/codec/fields.js';
-import { MAX_TRANSACTION_KEYS, MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.js';
-import { checkKey, checkValue, refuse, type Violation } from '../model/validate.js';
-import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
-import type { Value } from '../model/value.js';
-import type { Declaration } from '../model/declaration.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { oneOf, type Field } from '../../../base/codec/fields.ts';
+import { MAX_TRANSACTION_KEYS, MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.ts';
+import { checkKey, checkValue, refuse, type Violation } from '../model/validate.ts';
+import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.ts';
+import type { Value } from '../model/value.ts';
+import type { Declaration } from '../model/declaration.ts';
 
 /** A missing key fails every test. */
 export type GuardTest =

@@ -3,12 +3,12 @@
  * in a transaction. A read and a conditional write could do the same, but would starve on a busy key.
  */
 
-import { MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.js';
-import { isI64 } from '../model/signed.js';
-import { checkKey, refuse, type Violation } from '../model/validate.js';
-import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from '../model/declaration.js';
-import { checkDuration, checkSkips, skipsField } from './guard.js';
+import { MAX_TTL_MS, NETWORK_LEVEL } from '../model/format-constants.ts';
+import { isI64 } from '../model/signed.ts';
+import { checkKey, refuse, type Violation } from '../model/validate.ts';
+import { readKey, writeKey } from '../model/value-codec.ts';
+import type { Declaration } from '../model/declaration.ts';
+import { checkDuration, checkSkips, skipsField } from './guard.ts';
 
 /**
  * Adds to a signed 64-bit integer, which a value of any kind may spell. A missing key counts as 0,

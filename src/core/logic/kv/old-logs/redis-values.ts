@@ -3,9 +3,9 @@
  * same, and which count as signed 64-bit integers.
  */
 
-import { hasEqualBytes } from '../../../base/bytes.js';
-import { isI64, parseI64 } from '../model/signed.js';
-import { isEqualValue, type Value } from '../model/value.js';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import { isI64, parseI64 } from '../model/signed.ts';
+import { isEqualValue, type Value } from '../model/value.ts';
 
 const MAX_I64_LENGTH = 20;
 

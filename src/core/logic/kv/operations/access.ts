@@ -11,7 +11,7 @@ import {
   record,
   uint,
   type Field,
-} from '../../../base/codec/fields.js';
+} from '../../../base/codec/fields.ts';
 import {
   addressField,
   checkAddress,
@@ -27,8 +27,8 @@ import {
   nameField,
   offerField,
   type Offer,
-} from '../model/access.js';
-import { hashField } from '../model/authority.js';
+} from '../model/access.ts';
+import { hashField } from '../model/authority.ts';
 import {
   LARGE_DATA_LEVEL,
   MAX_LISTED_NODES,
@@ -36,10 +36,10 @@ import {
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
-} from '../model/format-constants.js';
-import { refuse, type Violation } from '../model/validate.js';
-import { decoded, type Declaration, type Encoding } from '../model/declaration.js';
-import { authorityStepField, checkKeyId, checkStep, type AuthorityStep } from './authority.js';
+} from '../model/format-constants.ts';
+import { refuse, type Violation } from '../model/validate.ts';
+import { decoded, type Declaration, type Encoding } from '../model/declaration.ts';
+import { authorityStepField, checkKeyId, checkStep, type AuthorityStep } from './authority.ts';
 
 interface Redeem {
   readonly id: string;

@@ -1,14 +1,14 @@
 /** The steps of a rotation of the certificate authority, which an `access` operation carries. */
 
-import { bool, oneOf, pid, record, uint, type Field } from '../../../base/codec/fields.js';
+import { bool, oneOf, pid, record, uint, type Field } from '../../../base/codec/fields.ts';
 import {
   hashField,
   MAX_AUTHORITY_NAME_BYTES,
   publicAuthorityField,
   type PublicAuthority,
-} from '../model/authority.js';
-import { MAX_AUTHORITY_CERTIFICATE_BYTES } from '../model/format-constants.js';
-import { usage, type Violation } from '../model/validate.js';
+} from '../model/authority.ts';
+import { MAX_AUTHORITY_CERTIFICATE_BYTES } from '../model/format-constants.ts';
+import { usage, type Violation } from '../model/validate.ts';
 
 /**
  * A step with a `phaseIdx` counts only in the phase that began at that index, which is 0 before the

@@ -5,11 +5,11 @@
  * is stale or has expired, because a server may still have entries to apply (C2).
  */
 
-import type { Configuration } from '../../../base/membership.js';
-import type { Operation } from './index.js';
-import type { OutcomeRecord } from './machine.js';
+import type { Configuration } from '../../../base/membership.ts';
+import type { Operation } from './index.ts';
+import type { OutcomeRecord } from './machine.ts';
 
-export type { CommandReply, OperationReply } from './replies.js';
+export type { CommandReply, OperationReply } from './replies.ts';
 
 /**
  * The only commands that a client may send. A client that sent `clock` could expire every lock

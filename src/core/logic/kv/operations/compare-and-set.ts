@@ -1,10 +1,10 @@
 /** compareAndSet replaces a value that equals the expected one. The key keeps its expiry (V6). */
 
-import { BASE_LEVEL } from '../model/format-constants.js';
-import { checkKey, checkPair } from '../model/validate.js';
-import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
-import type { Value } from '../model/value.js';
-import type { Declaration } from '../model/declaration.js';
+import { BASE_LEVEL } from '../model/format-constants.ts';
+import { checkKey, checkPair } from '../model/validate.ts';
+import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.ts';
+import type { Value } from '../model/value.ts';
+import type { Declaration } from '../model/declaration.ts';
 
 export interface CompareAndSet {
   readonly kind: 'compareAndSet';

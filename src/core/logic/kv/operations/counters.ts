@@ -3,10 +3,10 @@
  * keeps its expiry, so that a rate-limit counter does not become permanent by counting (V6).
  */
 
-import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
-import { checkKey, checkU64, refuse } from '../model/validate.js';
-import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from '../model/declaration.js';
+import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.ts';
+import { checkKey, checkU64, refuse } from '../model/validate.ts';
+import { readKey, writeKey } from '../model/value-codec.ts';
+import type { Declaration } from '../model/declaration.ts';
 
 interface Counter<Kind> {
   readonly kind: Kind;

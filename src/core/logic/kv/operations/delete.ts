@@ -1,16 +1,16 @@
 /** delete removes keys atomically and counts those that existed. */
 
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
 import {
   checkCondition,
   readCondition,
   writeCondition,
   type Condition,
-} from '../model/condition.js';
-import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.js';
-import { checkKeys, refuse, type Violation } from '../model/validate.js';
-import { readKey, readKeys, writeKey, writeKeys } from '../model/value-codec.js';
-import type { Declaration, Encoding } from '../model/declaration.js';
+} from '../model/condition.ts';
+import { BASE_LEVEL, COORDINATION_LEVEL } from '../model/format-constants.ts';
+import { checkKeys, refuse, type Violation } from '../model/validate.ts';
+import { readKey, readKeys, writeKey, writeKeys } from '../model/value-codec.ts';
+import type { Declaration, Encoding } from '../model/declaration.ts';
 
 export interface Delete {
   readonly kind: 'delete';

@@ -3,15 +3,15 @@
  * the table below; the compiler then reports each other table that lacks it.
  */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import type { Reach, Role } from '../model/rights.js';
-import type { Violation } from '../model/validate.js';
-import { access, type Access, type AccessReply } from './access.js';
-import type { CompareAndSetReply } from './compare-and-set.js';
-import type { DecrementReply, IncrementReply } from './counters.js';
-import { OperationTable, type Declarations } from '../model/declaration.js';
-import type { DeleteReply } from './delete.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import type { Reach, Role } from '../model/rights.ts';
+import type { Violation } from '../model/validate.ts';
+import { access, type Access, type AccessReply } from './access.ts';
+import type { CompareAndSetReply } from './compare-and-set.ts';
+import type { DecrementReply, IncrementReply } from './counters.ts';
+import { OperationTable, type Declarations } from '../model/declaration.ts';
+import type { DeleteReply } from './delete.ts';
 import {
   acquire,
   release,
@@ -22,19 +22,19 @@ import {
   type ReleaseReply,
   type Renew,
   type RenewReply,
-} from './locks.js';
-import { apply, enroll, type Apply, type Enroll } from './machine.js';
-import type { PutReply } from './put.js';
-import { redis, type RedisBatch } from './redis.js';
-import type { OperationReply } from './replies.js';
-import { setQuota, type SetQuota, type SetQuotaReply } from './set-quota.js';
-import { KEY_OPERATIONS, STATEMENTS, type KeyOperation } from './statements.js';
-import type { TouchReply } from './touch.js';
-import { transaction, type Transaction, type TransactionReply } from './transaction.js';
+} from './locks.ts';
+import { apply, enroll, type Apply, type Enroll } from './machine.ts';
+import type { PutReply } from './put.ts';
+import { redis, type RedisBatch } from './redis.ts';
+import type { OperationReply } from './replies.ts';
+import { setQuota, type SetQuota, type SetQuotaReply } from './set-quota.ts';
+import { KEY_OPERATIONS, STATEMENTS, type KeyOperation } from './statements.ts';
+import type { TouchReply } from './touch.ts';
+import { transaction, type Transaction, type TransactionReply } from './transaction.ts';
 
-export type { Condition } from '../model/condition.js';
-export type { BasicStatement, KeyOperation, Statement } from './statements.js';
-export type { Check, Transaction } from './transaction.js';
+export type { Condition } from '../model/condition.ts';
+export type { BasicStatement, KeyOperation, Statement } from './statements.ts';
+export type { Check, Transaction } from './transaction.ts';
 
 export type Operation =
   | KeyOperation

@@ -3,19 +3,19 @@
  * A ticket is one client's place in a lock's queue, as a holder or a waiter.
  */
 
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { MAX_KEY_BYTES } from '../../../base/limits.js';
-import { checkTtl } from '../model/expiry.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { MAX_KEY_BYTES } from '../../../base/limits.ts';
+import { checkTtl } from '../model/expiry.ts';
 import {
   COORDINATION_LEVEL,
   MAX_LABEL_BYTES,
   MAX_TICKETS,
   MAX_TICKETS_PER_OPERATION,
-} from '../model/format-constants.js';
-import { checkKey, refuse, usage, type Violation } from '../model/validate.js';
-import { readKey, writeKey } from '../model/value-codec.js';
-import { decoded, type Declaration } from '../model/declaration.js';
+} from '../model/format-constants.ts';
+import { checkKey, refuse, usage, type Violation } from '../model/validate.ts';
+import { readKey, writeKey } from '../model/value-codec.ts';
+import { decoded, type Declaration } from '../model/declaration.ts';
 
 export interface Acquire {
   readonly kind: 'acquire';

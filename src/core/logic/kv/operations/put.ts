@@ -1,23 +1,23 @@
 /** put stores a value, optionally with a TTL and only if a condition holds. */
 
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
 import {
   checkCondition,
   readCondition,
   writeCondition,
   type Condition,
-} from '../model/condition.js';
-import { checkTtl, isLongTtl, readTtl, writeTtl, type TtlChange } from '../model/expiry.js';
+} from '../model/condition.ts';
+import { checkTtl, isLongTtl, readTtl, writeTtl, type TtlChange } from '../model/expiry.ts';
 import {
   BASE_LEVEL,
   COORDINATION_LEVEL,
   LARGE_DATA_LEVEL,
   MAX_LONG_TTL_MS,
-} from '../model/format-constants.js';
-import { checkKey, checkPair, checkValue, refuse, type Violation } from '../model/validate.js';
-import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.js';
-import type { Value } from '../model/value.js';
-import { decoded, type Declaration, type Encoding } from '../model/declaration.js';
+} from '../model/format-constants.ts';
+import { checkKey, checkPair, checkValue, refuse, type Violation } from '../model/validate.ts';
+import { readKey, readValue, writeKey, writeValue } from '../model/value-codec.ts';
+import type { Value } from '../model/value.ts';
+import { decoded, type Declaration, type Encoding } from '../model/declaration.ts';
 
 export interface Put {
   readonly kind: 'put';

@@ -1,16 +1,16 @@
 /** The effects of one record as bytes, and the pieces in which they span log entries. */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { list, record, text, uint, type Field } from '../../../base/codec/fields.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { list, record, text, uint, type Field } from '../../../base/codec/fields.ts';
 import {
   MAX_EFFECTS_PIECE_BYTES,
   MAX_RECORDED_RESULTS,
   type EffectsPiece,
   type MachineReply,
   type RecordedEffect,
-} from './machine.js';
-import { operationReply } from './reply-codec.js';
+} from './machine.ts';
+import { operationReply } from './reply-codec.ts';
 
 /** A string of Node has at most 2^29 code units, and each takes at most three bytes. */
 const MAX_PATCH_BYTES = 3 * 2 ** 29;

@@ -3,10 +3,10 @@
  * enters the log: the leader executes it, and appends an `effects` entry instead (G8).
  */
 
-import { MAX_REDIS_ENTRY_BYTES, REDIS_LEVEL } from '../model/format-constants.js';
-import { NO_DATA } from '../model/rights.js';
-import { refuse, type Violation } from '../model/validate.js';
-import type { Declaration } from '../model/declaration.js';
+import { MAX_REDIS_ENTRY_BYTES, REDIS_LEVEL } from '../model/format-constants.ts';
+import { NO_DATA } from '../model/rights.ts';
+import { refuse, type Violation } from '../model/validate.ts';
+import type { Declaration } from '../model/declaration.ts';
 
 export interface RedisBatch {
   readonly kind: 'redis';

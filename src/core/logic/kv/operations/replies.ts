@@ -1,10 +1,10 @@
 /** The replies of the state machine. Sessions store them, so snapshots contain them too. */
 
-import type { Denial, Offer } from '../model/access.js';
-import { utf8ByteLength } from '../../../base/text.js';
-import type { Expiry } from '../model/expiry.js';
-import type { TicketState } from '../model/ticket.js';
-import { valueSizeBytes, type VersionedValue } from '../model/value.js';
+import type { Denial, Offer } from '../model/access.ts';
+import { utf8ByteLength } from '../../../base/text.ts';
+import type { Expiry } from '../model/expiry.ts';
+import type { TicketState } from '../model/ticket.ts';
+import { valueSizeBytes, type VersionedValue } from '../model/value.ts';
 
 /** The replies of a statement that failed and changed nothing. */
 export type StatementFailure =

@@ -3,31 +3,31 @@
  * A code is never reused, and equal replies have equal bytes.
  */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
-import { list, type Field } from '../../../base/codec/fields.js';
-import { denialField, offerField } from '../model/access.js';
-import { readExpiry, readTtl, writeExpiry } from '../model/expiry.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.ts';
+import { list, type Field } from '../../../base/codec/fields.ts';
+import { denialField, offerField } from '../model/access.ts';
+import { readExpiry, readTtl, writeExpiry } from '../model/expiry.ts';
 import {
   MAX_REDIS_ENTRY_BYTES,
   MAX_TICKETS_PER_OPERATION,
   MAX_TRANSACTION_KEYS,
-} from '../model/format-constants.js';
-import type { TicketState } from '../model/ticket.js';
+} from '../model/format-constants.ts';
+import type { TicketState } from '../model/ticket.ts';
 import {
   readKey,
   readOptionalVersioned,
   writeKey,
   writeOptionalVersioned,
-} from '../model/value-codec.js';
-import { machineDataField, machineMessageField } from './machine.js';
+} from '../model/value-codec.ts';
+import { machineDataField, machineMessageField } from './machine.ts';
 import {
   isFailure,
   type CommandReply,
   type OperationReply,
   type StatementReply,
-} from './replies.js';
+} from './replies.ts';
 
 interface Variant<T> {
   readonly code: number;

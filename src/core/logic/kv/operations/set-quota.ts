@@ -3,15 +3,15 @@
  * a write fits is decided when its entry is applied, so all replicas agree (O14).
  */
 
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { EVICTION_POLICIES, isEvictionPolicy, type PolicyChange } from '../model/eviction.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { EVICTION_POLICIES, isEvictionPolicy, type PolicyChange } from '../model/eviction.ts';
 import {
   COORDINATION_LEVEL,
   LARGE_DATA_LEVEL,
   REDIS_DATABASES,
-} from '../model/format-constants.js';
-import { refuse, usage, type Violation } from '../model/validate.js';
-import type { Declaration, Encoding } from '../model/declaration.js';
+} from '../model/format-constants.ts';
+import { refuse, usage, type Violation } from '../model/validate.ts';
+import type { Declaration, Encoding } from '../model/declaration.ts';
 
 export interface SetQuota {
   readonly kind: 'setQuota';

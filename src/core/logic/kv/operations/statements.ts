@@ -3,20 +3,20 @@
  * sent alone.
  */
 
-import { COORDINATION_LEVEL, NETWORK_LEVEL } from '../model/format-constants.js';
-import { checkKey } from '../model/validate.js';
-import { readKey, writeKey } from '../model/value-codec.js';
-import { compareAndSet, type CompareAndSet } from './compare-and-set.js';
-import { decrement, increment, type Decrement, type Increment } from './counters.js';
+import { COORDINATION_LEVEL, NETWORK_LEVEL } from '../model/format-constants.ts';
+import { checkKey } from '../model/validate.ts';
+import { readKey, writeKey } from '../model/value-codec.ts';
+import { compareAndSet, type CompareAndSet } from './compare-and-set.ts';
+import { decrement, increment, type Decrement, type Increment } from './counters.ts';
 import {
   OperationTable,
   type Declaration,
   type Declarations,
   type Encoding,
-} from '../model/declaration.js';
-import { deletion, type Delete } from './delete.js';
-import { guard, type Guard } from '../old-logs/guard.js';
-import { put, type Put } from './put.js';
+} from '../model/declaration.ts';
+import { deletion, type Delete } from './delete.ts';
+import { guard, type Guard } from '../old-logs/guard.ts';
+import { put, type Put } from './put.ts';
 import {
   add,
   copy,
@@ -24,8 +24,8 @@ import {
   type Add,
   type Copy,
   type Prolong,
-} from '../old-logs/redis-statements.js';
-import { touch, type Touch } from './touch.js';
+} from '../old-logs/redis-statements.ts';
+import { touch, type Touch } from './touch.ts';
 
 export type KeyOperation = Put | Delete | Increment | Decrement | CompareAndSet | Touch;
 

@@ -5,12 +5,12 @@ import {
   readCondition,
   writeCondition,
   type Condition,
-} from '../model/condition.js';
-import { checkTtl, readTtl, writeTtl } from '../model/expiry.js';
-import { COORDINATION_LEVEL } from '../model/format-constants.js';
-import { checkKey, refuse, type Violation } from '../model/validate.js';
-import { readKey, writeKey } from '../model/value-codec.js';
-import type { Declaration } from '../model/declaration.js';
+} from '../model/condition.ts';
+import { checkTtl, readTtl, writeTtl } from '../model/expiry.ts';
+import { COORDINATION_LEVEL } from '../model/format-constants.ts';
+import { checkKey, refuse, type Violation } from '../model/validate.ts';
+import { readKey, writeKey } from '../model/value-codec.ts';
+import type { Declaration } from '../model/declaration.ts';
 
 export interface Touch {
   readonly kind: 'touch';

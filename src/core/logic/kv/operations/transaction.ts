@@ -4,31 +4,31 @@
  * version.
  */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { oneOf } from '../../../base/codec/fields.js';
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { MAX_KEY_BYTES } from '../../../base/limits.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { oneOf } from '../../../base/codec/fields.ts';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { MAX_KEY_BYTES } from '../../../base/limits.ts';
 import {
   checkCondition,
   conditionSizeBytes,
   readCondition,
   writeCondition,
   type Condition,
-} from '../model/condition.js';
+} from '../model/condition.ts';
 import {
   COORDINATION_LEVEL,
   MAX_TRANSACTION_BYTES,
   MAX_TRANSACTION_CHECKS,
   MAX_TRANSACTION_KEYS,
-} from '../model/format-constants.js';
-import { checkKey, refuse, type Violation } from '../model/validate.js';
-import { readKey, writeKey } from '../model/value-codec.js';
-import { valueSizeBytes } from '../model/value.js';
-import { decoded, type Declaration } from '../model/declaration.js';
-import { checkTicketId } from './locks.js';
-import { STATEMENTS, type Statement } from './statements.js';
+} from '../model/format-constants.ts';
+import { checkKey, refuse, type Violation } from '../model/validate.ts';
+import { readKey, writeKey } from '../model/value-codec.ts';
+import { valueSizeBytes } from '../model/value.ts';
+import { decoded, type Declaration } from '../model/declaration.ts';
+import { checkTicketId } from './locks.ts';
+import { STATEMENTS, type Statement } from './statements.ts';
 
 export type Check =
   | { readonly kind: 'key'; readonly key: string; readonly condition: Condition }

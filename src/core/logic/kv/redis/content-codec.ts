@@ -1,16 +1,16 @@
 /** The encoding of the effect that replaces a small collection by its packed leaf. */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { oneOf } from '../../../base/codec/fields.js';
-import { NO_CONTENT, type SmallContent } from './collections/leaf.js';
-import { compareMembers } from './collections/member-set.js';
-import { PackedTree } from './collections/packed-tree.js';
-import { readElement } from './model/edit-codec.js';
-import type { Effect } from './model/effect.js';
-import { smallFormatOf } from './model/values.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { oneOf } from '../../../base/codec/fields.ts';
+import { NO_CONTENT, type SmallContent } from './collections/leaf.ts';
+import { compareMembers } from './collections/member-set.ts';
+import { PackedTree } from './collections/packed-tree.ts';
+import { readElement } from './model/edit-codec.ts';
+import type { Effect } from './model/effect.ts';
+import { smallFormatOf } from './model/values.ts';
 
 type Content = Extract<Effect, { kind: 'content' }>;
 

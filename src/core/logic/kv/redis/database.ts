@@ -1,22 +1,22 @@
 /** One Redis database: its keys, and an index of their expiries. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { KeyPool } from '../model/eviction.js';
-import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.js';
-import { MAX_SLOT_VALUE_BYTES } from '../table/row-values.js';
-import { ValueBuffer } from '../table/value-buffer.js';
-import type { Page } from './collections/collection.js';
-import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.js';
-import { ExpiryIndex, type Expiring } from './directory/expiry-index.js';
-import { FrozenKeys } from './directory/frozen-keys.js';
-import { KeyDirectory, type QueuePage, type StoredKey } from './directory/key-directory.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { KeyPool } from '../model/eviction.ts';
+import { ENDLESS, NO_EXPIRY, type Expiry, type Lifetime } from '../model/expiry.ts';
+import { MAX_SLOT_VALUE_BYTES } from '../table/row-values.ts';
+import { ValueBuffer } from '../table/value-buffer.ts';
+import type { Page } from './collections/collection.ts';
+import { hashOfBytes, hashOfName, nameOf, pageOf } from './collections/name-index.ts';
+import { ExpiryIndex, type Expiring } from './directory/expiry-index.ts';
+import { FrozenKeys } from './directory/frozen-keys.ts';
+import { KeyDirectory, type QueuePage, type StoredKey } from './directory/key-directory.ts';
 import {
   expiryBytesOf,
   SizeSum,
   sizesOfKey,
   sizesOfRecord,
   type KeySizes,
-} from './directory/key-sizes.js';
+} from './directory/key-sizes.ts';
 import {
   entryOfRecord,
   isQueueType,
@@ -24,16 +24,16 @@ import {
   smallContentOf,
   type RedisEntry,
   type StoredEntry,
-} from './directory/record.js';
-import type { Collection, CollectionType, Edit, RedisValue } from './model/effect.js';
+} from './directory/record.ts';
+import type { Collection, CollectionType, Edit, RedisValue } from './model/effect.ts';
 import {
   applyEdits,
   createCollection,
   fieldExpiriesOf,
   isDroppedWhenEmpty,
   typeOfEdit,
-} from './model/values.js';
-import { SmallKeyReader } from './packed-keys.js';
+} from './model/values.ts';
+import { SmallKeyReader } from './packed-keys.ts';
 
 export interface RedisDatabase {
   readonly size: number;

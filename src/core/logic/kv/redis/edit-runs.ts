@@ -3,9 +3,9 @@
  * step. A command with many elements logs an effect for each.
  */
 
-import { MAX_LEAF_BYTES, MAX_LEAF_SIZE } from './collections/tree-nodes.js';
-import type { Edit, EditEffect, Effect, RedisValue } from './model/effect.js';
-import { fieldExpiriesOf, isCollection } from './model/values.js';
+import { MAX_LEAF_BYTES, MAX_LEAF_SIZE } from './collections/tree-nodes.ts';
+import type { Edit, EditEffect, Effect, RedisValue } from './model/effect.ts';
+import { fieldExpiriesOf, isCollection } from './model/values.ts';
 
 /** No series of one of these empties a collection and then refills it, which would remove its TTL. */
 const KINDS: ReadonlySet<Edit['kind']> = new Set([

@@ -4,11 +4,11 @@
  * earlier one.
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { readTtl, writeTtl } from '../model/expiry.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { readTtl, writeTtl } from '../model/expiry.ts';
 import {
   MAX_EVENT_NAME_BYTES,
   MAX_LONG_TTL_MS,
@@ -16,11 +16,11 @@ import {
   MAX_REDIS_VALUE_BYTES,
   REDIS_DATABASES,
   SAVED_NOTES_DATABASE,
-} from '../model/format-constants.js';
-import { MAX_UNPAGED_BYTES } from '../model/paged-string.js';
-import { readContent, writeContent } from './content-codec.js';
-import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
-import type { Edit, Effect, KeyEffect } from './model/effect.js';
+} from '../model/format-constants.ts';
+import { MAX_UNPAGED_BYTES } from '../model/paged-string.ts';
+import { readContent, writeContent } from './content-codec.ts';
+import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.ts';
+import type { Edit, Effect, KeyEffect } from './model/effect.ts';
 
 /** An `edit` has the tag of its edit. */
 const TAGS = {

@@ -1,11 +1,11 @@
 /** The eviction policies and the number of evicted keys, which are stored among the settings. */
 
-import { EVICTION_POLICIES, type EvictionPolicy, type PolicyChange } from '../model/eviction.js';
-import { ENDLESS } from '../model/expiry.js';
-import { REDIS_DATABASES, SETTINGS_DATABASE } from '../model/format-constants.js';
-import type { Effect } from './model/effect.js';
-import type { RedisData } from './redis-data.js';
-import { storedSetting } from './settings.js';
+import { EVICTION_POLICIES, type EvictionPolicy, type PolicyChange } from '../model/eviction.ts';
+import { ENDLESS } from '../model/expiry.ts';
+import { REDIS_DATABASES, SETTINGS_DATABASE } from '../model/format-constants.ts';
+import type { Effect } from './model/effect.ts';
+import type { RedisData } from './redis-data.ts';
+import { storedSetting } from './settings.ts';
 
 /** The value has one digit for each database. The setting is missing if all of them are 0. */
 export const POLICIES_SETTING = 'eviction-policies';

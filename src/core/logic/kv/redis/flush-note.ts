@@ -3,9 +3,9 @@
  * hidden key that the same entry sets and drops: it changes no state, and every release can apply it.
  */
 
-import { LOCAL } from '../../../base/audit.js';
-import { SUBSCRIPTIONS_DATABASE } from '../model/format-constants.js';
-import type { Effect } from './model/effect.js';
+import { LOCAL } from '../../../base/audit.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../model/format-constants.ts';
+import type { Effect } from './model/effect.ts';
 
 const NOTE = { db: SUBSCRIPTIONS_DATABASE, key: 'flushed-by' };
 const TIME_NOTE = { db: SUBSCRIPTIONS_DATABASE, key: 'flushed-at' };

@@ -1,14 +1,14 @@
 /** The encoding of one Redis key in a snapshot, or of a piece of a large one. */
 
-import type { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.js';
-import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expiry.js';
-import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.js';
-import { readRedisKey } from './effect-codec.js';
-import type { Edit } from './model/effect.js';
-import { typeOfEdit } from './model/values.js';
+import type { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure, notKnown } from '../../../base/codec/decode-failure.ts';
+import { NO_EXPIRY, readExpiry, writeExpiry, type Lifetime } from '../model/expiry.ts';
+import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.ts';
+import { readRedisKey } from './effect-codec.ts';
+import type { Edit } from './model/effect.ts';
+import { typeOfEdit } from './model/values.ts';
 
 /** A key with its string, or with some edits of its collection. */
 export interface KeyPiece extends Lifetime {

@@ -4,11 +4,11 @@
  * for each function's name in lower case, so that a call reads no code.
  */
 
-import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
-import { prefixesOf, type AccessState, type Grant } from '../model/access.js';
-import { SETTINGS_DATABASE } from '../model/format-constants.js';
-import { keyOfPrefixes } from '../model/prefixes.js';
-import type { RedisData } from './redis-data.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.ts';
+import { prefixesOf, type AccessState, type Grant } from '../model/access.ts';
+import { SETTINGS_DATABASE } from '../model/format-constants.ts';
+import { keyOfPrefixes } from '../model/prefixes.ts';
+import type { RedisData } from './redis-data.ts';
 
 /** The owner of the libraries of all unrestricted clients. */
 export const SHARED = '';

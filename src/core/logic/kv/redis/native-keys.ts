@@ -10,10 +10,10 @@ import {
   readByteString,
   textOfBytes,
   type ByteString,
-} from '../../../base/codec/byte-string.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.js';
-import { parseU64, type Value } from '../model/value.js';
-import type { StringValue } from '../model/paged-string.js';
+} from '../../../base/codec/byte-string.ts';
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.ts';
+import { parseU64, type Value } from '../model/value.ts';
+import type { StringValue } from '../model/paged-string.ts';
 
 const DIGIT_0 = 0x30;
 const DIGIT_9 = 0x39;

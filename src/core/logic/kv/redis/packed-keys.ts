@@ -6,12 +6,12 @@
  * small one, but the pieces that follow only add new items, and the collection sorts them when it grows.
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { copyBytes } from '../../../base/codec/copy-bytes.js';
-import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import { isSmall, MAX_SMALL_SIZE } from './collections/leaf.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { copyBytes } from '../../../base/codec/copy-bytes.ts';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.ts';
+import { isSmall, MAX_SMALL_SIZE } from './collections/leaf.ts';
 import {
   bodyOffsetOf,
   KEY_AT,
@@ -19,14 +19,14 @@ import {
   writeHead,
   type RecordHead,
   type RecordType,
-} from './directory/record.js';
-import { EDIT_FORMATS, readScore } from './model/edit-codec.js';
+} from './directory/record.ts';
+import { EDIT_FORMATS, readScore } from './model/edit-codec.ts';
 import {
   readPieceKind,
   readPieceLifetime,
   writePieceKind,
   writePieceLifetime,
-} from './key-piece.js';
+} from './key-piece.ts';
 
 /** The tags of the edits that add an item. */
 const HASH_TAG = EDIT_FORMATS.hashPut.tag;

@@ -3,23 +3,23 @@
  * table, and a key is in at most one of the two.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { isDue } from '../model/expiry.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { isDue } from '../model/expiry.ts';
 import {
   FIRST_STAGING_DATABASE,
   MAX_EXPIRED_PER_ENTRY,
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
   SETTINGS_DATABASE,
-} from '../model/format-constants.js';
-import { Database, type RedisDatabase } from './database.js';
-import type { StoredKey } from './directory/key-directory.js';
-import type { Collection } from './model/effect.js';
-import { fieldExpiriesOf } from './model/values.js';
-import { withStagedStrings, type StagedStrings } from './staged-strings.js';
+} from '../model/format-constants.ts';
+import { Database, type RedisDatabase } from './database.ts';
+import type { StoredKey } from './directory/key-directory.ts';
+import type { Collection } from './model/effect.ts';
+import { fieldExpiriesOf } from './model/values.ts';
+import { withStagedStrings, type StagedStrings } from './staged-strings.ts';
 
-export type { RedisDatabase } from './database.js';
-export type { RedisEntry } from './directory/record.js';
+export type { RedisDatabase } from './database.ts';
+export type { RedisEntry } from './directory/record.ts';
 
 /** The estimated bytes that a change copies from the trees that a frozen view shares. */
 const COPIED_BYTES_PER_CHANGE = 512;

@@ -7,13 +7,13 @@
  * record whose name is the phase, the sets of kept keys, and the kinds of native values.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 import {
   FIRST_STAGING_DATABASE,
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
-} from '../model/format-constants.js';
-import type { RedisDatabase } from './database.js';
+} from '../model/format-constants.ts';
+import type { RedisDatabase } from './database.ts';
 
 /** The record `staging` has a TTL, and the staging area ends with it. `exchanged` has none (G50). */
 export const PHASES = ['staging', 'exchanged'] as const;

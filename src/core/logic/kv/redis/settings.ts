@@ -3,9 +3,9 @@
  * and `drop` effects change it, and snapshots and backups contain it like any other key.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { SETTINGS_DATABASE } from '../model/format-constants.js';
-import type { RedisData } from './redis-data.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { SETTINGS_DATABASE } from '../model/format-constants.ts';
+import type { RedisData } from './redis-data.ts';
 
 /** Returns a setting of the applied state, or undefined if it has its default. */
 export function storedSetting(redis: RedisData, name: string): ByteString | undefined {

@@ -3,12 +3,12 @@
  * enough to be written in one turn and sent in one frame.
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
-import { MAX_REDIS_PARTS_BYTES } from '../model/format-constants.js';
-import { readRedisPart, writeRedisPart, type RedisKeysPart } from './snapshot-parts.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.ts';
+import { MAX_REDIS_PARTS_BYTES } from '../model/format-constants.ts';
+import { readRedisPart, writeRedisPart, type RedisKeysPart } from './snapshot-parts.ts';
 
 /** A slice of an encoded `RedisKeysPart` of `totalBytes`. */
 export interface FragmentPart {

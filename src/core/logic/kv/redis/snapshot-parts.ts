@@ -4,20 +4,20 @@
  * same bytes (D38).
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
-import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import { FrozenKeys } from './directory/frozen-keys.js';
-import type { RecordSink, StoredKey } from './directory/key-directory.js';
-import { entryOfRecord, keyOfRecord, readHead, type StoredEntry } from './directory/record.js';
-import { readDatabase } from './effect-codec.js';
-import type { Edit } from './model/effect.js';
-import { readPiece, writeEdit, writePiece, type KeyPiece } from './key-piece.js';
-import { contentBytesInPiece, SmallKeyReader, writePieceOfRecord } from './packed-keys.js';
-import type { RedisData } from './redis-data.js';
-import { isString } from './model/values.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { MAX_SNAPSHOT_REDIS_ITEMS, SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.ts';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.ts';
+import { FrozenKeys } from './directory/frozen-keys.ts';
+import type { RecordSink, StoredKey } from './directory/key-directory.ts';
+import { entryOfRecord, keyOfRecord, readHead, type StoredEntry } from './directory/record.ts';
+import { readDatabase } from './effect-codec.ts';
+import type { Edit } from './model/effect.ts';
+import { readPiece, writeEdit, writePiece, type KeyPiece } from './key-piece.ts';
+import { contentBytesInPiece, SmallKeyReader, writePieceOfRecord } from './packed-keys.ts';
+import type { RedisData } from './redis-data.ts';
+import { isString } from './model/values.ts';
 
 export interface RedisKeysPart {
   readonly kind: 'redisKeys';

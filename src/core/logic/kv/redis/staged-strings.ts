@@ -3,10 +3,10 @@
  * table, so that an exchange can swap the two tables. Commands still see one database.
  */
 
-import type { Expiry } from '../model/expiry.js';
-import type { StringValue } from '../model/paged-string.js';
-import type { RedisDatabase } from './database.js';
-import { nativeKeyOf } from './native-keys.js';
+import type { Expiry } from '../model/expiry.ts';
+import type { StringValue } from '../model/paged-string.ts';
+import type { RedisDatabase } from './database.ts';
+import { nativeKeyOf } from './native-keys.ts';
 
 export interface StagedStrings {
   readonly size: number;

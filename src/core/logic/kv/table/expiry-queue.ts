@@ -4,8 +4,8 @@
  * which the leader advances the replicated time.
  */
 
-import { isDue, NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import { DeadlineHeap } from './deadline-heap.js';
+import { isDue, NO_EXPIRY, type Expiry } from '../model/expiry.ts';
+import { DeadlineHeap } from './deadline-heap.ts';
 
 /** The storage for expiries. The queue is only an index over it, and is not in snapshots. */
 export interface ExpiryColumn {

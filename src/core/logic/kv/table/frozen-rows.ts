@@ -9,12 +9,12 @@
  * nodes that freeze at the same index produce the same parts.
  */
 
-import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
-import { Arena } from './arena.js';
-import type { EncodedValue } from '../model/value.js';
-import { RowValues } from './row-values.js';
-import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import { FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../model/record.js';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.ts';
+import { Arena } from './arena.ts';
+import type { EncodedValue } from '../model/value.ts';
+import { RowValues } from './row-values.ts';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.ts';
+import { FREE, KEY_LENGTH_AT, RECORD_BYTES } from '../model/record.ts';
 
 const RECORD_INTS = RECORD_BYTES / Int32Array.BYTES_PER_ELEMENT;
 

@@ -8,7 +8,7 @@
  * whose key changed ends up in an arbitrary place without disturbing the order of the other rows.
  */
 
-import type { Rows } from './rows.js';
+import type { Rows } from './rows.ts';
 
 /**
  * A word holds four characters below U+00FF, or two of any kind. 0 stands for the end of the key.

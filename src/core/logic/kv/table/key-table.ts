@@ -7,9 +7,9 @@
  * next bit of the hash, so growth never moves more than one page at a time (R8). Pages never merge.
  */
 
-import { assert } from '../../../base/assert.js';
-import { hashKey } from './key-hash.js';
-import type { Rows } from './rows.js';
+import { assert } from '../../../base/assert.ts';
+import { hashKey } from './key-hash.ts';
+import type { Rows } from './rows.ts';
 
 export const NO_ROW = -1;
 

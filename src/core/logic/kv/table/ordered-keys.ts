@@ -11,10 +11,10 @@
  * holds only rows that have a key, each once.
  */
 
-import { assert } from '../../../base/assert.js';
-import { KeySort, type SortSteps } from './key-sort.js';
-import { RowBlock } from './row-block.js';
-import type { Rows } from './rows.js';
+import { assert } from '../../../base/assert.ts';
+import { KeySort, type SortSteps } from './key-sort.ts';
+import { RowBlock } from './row-block.ts';
+import type { Rows } from './rows.ts';
 
 /** The number of rows in a new block, which leaves it half empty for insertions. */
 const FIRST_BLOCK_ROWS = 512;

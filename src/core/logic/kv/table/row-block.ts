@@ -6,7 +6,7 @@
  * element of an ordinary array, and a store may have millions of rows.
  */
 
-import { assert } from '../../../base/assert.js';
+import { assert } from '../../../base/assert.ts';
 
 const CAPACITY = 1_024;
 

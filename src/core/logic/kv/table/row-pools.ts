@@ -1,8 +1,8 @@
 /** The native keys as pools for eviction. A row is the numbered slot that holds one key. */
 
-import type { KeyPool } from '../model/eviction.js';
-import type { ExpiryQueue } from './expiry-queue.js';
-import type { Rows } from './rows.js';
+import type { KeyPool } from '../model/eviction.ts';
+import type { ExpiryQueue } from './expiry-queue.ts';
+import type { Rows } from './rows.ts';
 
 /** Deleted keys leave free rows, so a sample tries this many. */
 const MAX_PROBES = 1_024;

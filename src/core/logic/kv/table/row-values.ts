@@ -11,15 +11,15 @@
  * replies can share. A value's location is not replicated state, and differs between nodes.
  */
 
-import { isAsciiArray, readByteString } from '../../../base/codec/byte-string.js';
-import type { SlabCopies } from '../../../base/codec/slab-copies.js';
-import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.js';
-import { stringHeapBytes } from '../model/heap-size.js';
-import { valueSizeBytes, type EncodedValue, type Value } from '../model/value.js';
-import { Arena } from './arena.js';
-import { MAX_SLOT_BUFFER_BYTES, PagedString, type StringValue } from '../model/paged-string.js';
-import { OWNER_BYTES, Slots } from './slots.js';
-import { wordCountOf, type ValueBuffer } from './value-buffer.js';
+import { isAsciiArray, readByteString } from '../../../base/codec/byte-string.ts';
+import type { SlabCopies } from '../../../base/codec/slab-copies.ts';
+import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.ts';
+import { stringHeapBytes } from '../model/heap-size.ts';
+import { valueSizeBytes, type EncodedValue, type Value } from '../model/value.ts';
+import { Arena } from './arena.ts';
+import { MAX_SLOT_BUFFER_BYTES, PagedString, type StringValue } from '../model/paged-string.ts';
+import { OWNER_BYTES, Slots } from './slots.ts';
+import { wordCountOf, type ValueBuffer } from './value-buffer.ts';
 
 export type TextOrBytes = Exclude<Value, { readonly kind: 'u64' }>;
 

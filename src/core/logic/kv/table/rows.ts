@@ -16,19 +16,19 @@
  * layout is an on-disk format.
  */
 
-import { assert } from '../../../base/assert.js';
-import { stringHeapBytes } from '../model/heap-size.js';
-import type { VersionedValue } from '../model/value.js';
-import { Arena } from './arena.js';
-import { copyRecord, FrozenRows, type RowsPart, type RowSource } from './frozen-rows.js';
-import { RECORD_BYTES, FREE, KEY_LENGTH_AT } from '../model/record.js';
-import { DEFAULT_HASH_SEED, hashKey, hashKeyBytes } from './key-hash.js';
-import { RowValues } from './row-values.js';
-import type { SlabCopies } from '../../../base/codec/slab-copies.js';
-import { shortAscii } from '../../../base/codec/short-ascii.js';
-import { compareKeys, utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { NO_EXPIRY, type Expiry } from '../model/expiry.js';
-import type { StoredValue } from '../model/paged-string.js';
+import { assert } from '../../../base/assert.ts';
+import { stringHeapBytes } from '../model/heap-size.ts';
+import type { VersionedValue } from '../model/value.ts';
+import { Arena } from './arena.ts';
+import { copyRecord, FrozenRows, type RowsPart, type RowSource } from './frozen-rows.ts';
+import { RECORD_BYTES, FREE, KEY_LENGTH_AT } from '../model/record.ts';
+import { DEFAULT_HASH_SEED, hashKey, hashKeyBytes } from './key-hash.ts';
+import { RowValues } from './row-values.ts';
+import type { SlabCopies } from '../../../base/codec/slab-copies.ts';
+import { shortAscii } from '../../../base/codec/short-ascii.ts';
+import { compareKeys, utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { NO_EXPIRY, type Expiry } from '../model/expiry.ts';
+import type { StoredValue } from '../model/paged-string.ts';
 
 const RECORD_WORDS = RECORD_BYTES / 8;
 const KEY_AT = 17;

@@ -6,7 +6,7 @@
  * whatever its threshold for mappings, and keeps that memory after they are freed.
  */
 
-import { fastViewOf } from '../../../base/codec/byte-string.js';
+import { fastViewOf } from '../../../base/codec/byte-string.ts';
 
 export const OWNER_BYTES = 4;
 const SLAB_BYTES = 8 * 1_024 * 1_024;

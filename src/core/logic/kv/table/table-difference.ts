@@ -3,9 +3,9 @@
  * time, and can be read later, while both tables keep changing (W10).
  */
 
-import type { Value } from '../model/value.js';
-import { NO_ROW, type KeyTable } from './key-table.js';
-import type { RowKeeper, Rows } from './rows.js';
+import type { Value } from '../model/value.ts';
+import { NO_ROW, type KeyTable } from './key-table.ts';
+import type { RowKeeper, Rows } from './rows.ts';
 
 export interface KeyDifference {
   readonly key: string;

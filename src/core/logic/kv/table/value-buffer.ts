@@ -6,7 +6,7 @@
  * whole words.
  */
 
-import { fastViewOf } from '../../../base/codec/byte-string.js';
+import { fastViewOf } from '../../../base/codec/byte-string.ts';
 
 const MAX_VALUE_COUNT = 32;
 

@@ -1,8 +1,8 @@
 /** Converts between numbers and their bytes. */
 
-import { charge } from '../runtime/meter.js';
-import { toUnsigned } from '../runtime/numbers.js';
-import { stringOfBytes } from '../runtime/strings.js';
+import { charge } from '../runtime/meter.ts';
+import { toUnsigned } from '../runtime/numbers.ts';
+import { stringOfBytes } from '../runtime/strings.ts';
 
 const SCRATCH = new DataView(new ArrayBuffer(8));
 

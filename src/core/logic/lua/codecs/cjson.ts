@@ -1,18 +1,18 @@
 /** The `cjson` library. */
 
-import { type Members, tableOf } from '../library/define.js';
+import { type Members, tableOf } from '../library/define.ts';
 import {
   failOnArgument,
   intArgument,
   optionArgument,
   stringArgument,
-} from '../runtime/arguments.js';
-import { cellOf, setCell } from '../runtime/journal.js';
-import { allocate, charge } from '../runtime/meter.js';
-import { running } from '../runtime/run-state.js';
-import { type Native, NULL_POINTER, type Result, type Value } from '../runtime/values.js';
-import { decodeJson, type DecoderSettings } from './json-decoder.js';
-import { encodeJson, type EncoderSettings } from './json-encoder.js';
+} from '../runtime/arguments.ts';
+import { cellOf, setCell } from '../runtime/journal.ts';
+import { allocate, charge } from '../runtime/meter.ts';
+import { running } from '../runtime/run-state.ts';
+import { type Native, NULL_POINTER, type Result, type Value } from '../runtime/values.ts';
+import { decodeJson, type DecoderSettings } from './json-decoder.ts';
+import { encodeJson, type EncoderSettings } from './json-encoder.ts';
 
 interface CjsonSettings {
   readonly encoder: EncoderSettings;

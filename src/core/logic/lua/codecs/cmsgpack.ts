@@ -3,15 +3,15 @@
  * which a general MessagePack library could not do. It knows neither binary nor extension types.
  */
 
-import type { Members } from '../library/define.js';
-import { failOnArgument, longArgument, MAX_VALUES, stringArgument } from '../runtime/arguments.js';
-import { charge } from '../runtime/meter.js';
-import { toInteger } from '../runtime/numbers.js';
-import { checkKey } from '../runtime/operators.js';
-import { fail, occupy } from '../runtime/stack.js';
-import { StringBuilder, substring } from '../runtime/strings.js';
-import { LuaTable, type Value } from '../runtime/values.js';
-import { decodeFloat, decodeInteger, encodeFloat, encodeInteger } from './binary.js';
+import type { Members } from '../library/define.ts';
+import { failOnArgument, longArgument, MAX_VALUES, stringArgument } from '../runtime/arguments.ts';
+import { charge } from '../runtime/meter.ts';
+import { toInteger } from '../runtime/numbers.ts';
+import { checkKey } from '../runtime/operators.ts';
+import { fail, occupy } from '../runtime/stack.ts';
+import { StringBuilder, substring } from '../runtime/strings.ts';
+import { LuaTable, type Value } from '../runtime/values.ts';
+import { decodeFloat, decodeInteger, encodeFloat, encodeInteger } from './binary.ts';
 
 /** A table at this depth is packed as nil, which also ends a cycle. */
 const MAX_PACKED_DEPTH = 16;

@@ -1,10 +1,10 @@
 /** Decodes JSON as `cjson` does: strings stay bytes, and numbers may have any form that C reads. */
 
-import { charge, chargeScan } from '../runtime/meter.js';
-import { scanNumber } from '../runtime/numbers.js';
-import { fail, occupy } from '../runtime/stack.js';
-import { StringBuilder, stringOfBytes, substring } from '../runtime/strings.js';
-import { LuaTable, NULL_POINTER, type Value } from '../runtime/values.js';
+import { charge, chargeScan } from '../runtime/meter.ts';
+import { scanNumber } from '../runtime/numbers.ts';
+import { fail, occupy } from '../runtime/stack.ts';
+import { StringBuilder, stringOfBytes, substring } from '../runtime/strings.ts';
+import { LuaTable, NULL_POINTER, type Value } from '../runtime/values.ts';
 
 export interface DecoderSettings {
   maxDepth: number;

@@ -1,10 +1,10 @@
 /** Encodes Lua values as `cjson` does. */
 
-import { charge, chargeScan } from '../runtime/meter.js';
-import { formatNumber } from '../runtime/numbers.js';
-import { fail, occupy } from '../runtime/stack.js';
-import { StringBuilder } from '../runtime/strings.js';
-import { LuaFunction, LuaTable, typeName, type Value } from '../runtime/values.js';
+import { charge, chargeScan } from '../runtime/meter.ts';
+import { formatNumber } from '../runtime/numbers.ts';
+import { fail, occupy } from '../runtime/stack.ts';
+import { StringBuilder } from '../runtime/strings.ts';
+import { LuaFunction, LuaTable, typeName, type Value } from '../runtime/values.ts';
 
 export interface EncoderSettings {
   maxDepth: number;

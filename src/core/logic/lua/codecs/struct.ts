@@ -1,19 +1,19 @@
 /** The `struct` library, with the sizes and the byte order of x86-64 as its defaults. */
 
-import type { Members } from '../library/define.js';
+import type { Members } from '../library/define.ts';
 import {
   failOnArgument,
   longArgument,
   MAX_VALUES,
   numberArgument,
   stringArgument,
-} from '../runtime/arguments.js';
-import { charge, chargeComparison } from '../runtime/meter.js';
-import { toNumber, toUnsigned } from '../runtime/numbers.js';
-import { fail } from '../runtime/stack.js';
-import { beforeZero, repeat, StringBuilder, substring } from '../runtime/strings.js';
-import type { Value } from '../runtime/values.js';
-import { decodeFloat, decodeInteger, encodeFloat, encodeInteger } from './binary.js';
+} from '../runtime/arguments.ts';
+import { charge, chargeComparison } from '../runtime/meter.ts';
+import { toNumber, toUnsigned } from '../runtime/numbers.ts';
+import { fail } from '../runtime/stack.ts';
+import { beforeZero, repeat, StringBuilder, substring } from '../runtime/strings.ts';
+import type { Value } from '../runtime/values.ts';
+import { decodeFloat, decodeInteger, encodeFloat, encodeInteger } from './binary.ts';
 
 const MAX_INTEGER_SIZE = 32;
 const SIZES = new Map(

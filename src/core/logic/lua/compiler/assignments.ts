@@ -1,12 +1,12 @@
 /** Compiles declarations and assignments. */
 
-import { chargeList } from '../runtime/meter.js';
-import { assign, environment } from '../runtime/operators.js';
-import { LuaTable, type Value } from '../runtime/values.js';
-import type { Assignment, Declaration, Expression, Index, Target } from '../syntax/tree.js';
-import { compileList } from './calls.js';
-import { constantField, type Context, describe, type Evaluate, type Execute } from './context.js';
-import { compileAppend } from './operators.js';
+import { chargeList } from '../runtime/meter.ts';
+import { assign, environment } from '../runtime/operators.ts';
+import { LuaTable, type Value } from '../runtime/values.ts';
+import type { Assignment, Declaration, Expression, Index, Target } from '../syntax/tree.ts';
+import { compileList } from './calls.ts';
+import { constantField, type Context, describe, type Evaluate, type Execute } from './context.ts';
+import { compileAppend } from './operators.ts';
 import {
   canGrow,
   compileInitialization,
@@ -14,7 +14,7 @@ import {
   isInCell,
   slotOf,
   type Store,
-} from './variables.js';
+} from './variables.ts';
 
 export function compileDeclaration({ variables, values }: Declaration, context: Context): Execute {
   const stores = variables.map(compileInitialization);

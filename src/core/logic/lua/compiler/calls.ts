@@ -8,13 +8,13 @@ import {
   runFrame,
   TailCall,
   VARARGS_SLOT,
-} from '../runtime/calls.js';
-import { chargeList } from '../runtime/meter.js';
-import { index } from '../runtime/operators.js';
-import type { Site } from '../runtime/stack.js';
-import { firstOf, type Frame, LuaFunction, type Result, type Value } from '../runtime/values.js';
-import type { Call, Expression } from '../syntax/tree.js';
-import { type Context, describe, type Evaluate, type Execute, nameOf } from './context.js';
+} from '../runtime/calls.ts';
+import { chargeList } from '../runtime/meter.ts';
+import { index } from '../runtime/operators.ts';
+import type { Site } from '../runtime/stack.ts';
+import { firstOf, type Frame, LuaFunction, type Result, type Value } from '../runtime/values.ts';
+import type { Call, Expression } from '../syntax/tree.ts';
+import { type Context, describe, type Evaluate, type Execute, nameOf } from './context.ts';
 
 /** Returns a new array, which the caller may keep. */
 type EvaluateList = (frame: Frame) => Value[];

@@ -1,17 +1,17 @@
 /** Compiles source to closures. The result holds no state, so it can run any number of times. */
 
-import { FIRST_LOCAL_SLOT, VARARGS_SLOT } from '../runtime/calls.js';
-import { allocate, allocatedSoFar, charge, chargeScan, SLOT_BYTES } from '../runtime/meter.js';
-import { occupy } from '../runtime/stack.js';
-import { LuaFunction, LuaTable, NO_VALUES, type Prototype, type Value } from '../runtime/values.js';
-import { parse } from '../syntax/parser.js';
-import type { Block, Branches, Expression, FunctionNode, Statement } from '../syntax/tree.js';
-import { compileAssignment, compileDeclaration } from './assignments.js';
-import { asOutcome, compileCall, compileList, compileMultiple } from './calls.js';
-import { BREAK, Context, type Evaluate, type Execute } from './context.js';
-import { compileConditionalLoop, compileGenericFor, compileNumericFor } from './loops.js';
-import { compileBinary, compileTest, compileUnary } from './operators.js';
-import { compileGlobal, compileIndex, compileTable } from './tables.js';
+import { FIRST_LOCAL_SLOT, VARARGS_SLOT } from '../runtime/calls.ts';
+import { allocate, allocatedSoFar, charge, chargeScan, SLOT_BYTES } from '../runtime/meter.ts';
+import { occupy } from '../runtime/stack.ts';
+import { LuaFunction, LuaTable, NO_VALUES, type Prototype, type Value } from '../runtime/values.ts';
+import { parse } from '../syntax/parser.ts';
+import type { Block, Branches, Expression, FunctionNode, Statement } from '../syntax/tree.ts';
+import { compileAssignment, compileDeclaration } from './assignments.ts';
+import { asOutcome, compileCall, compileList, compileMultiple } from './calls.ts';
+import { BREAK, Context, type Evaluate, type Execute } from './context.ts';
+import { compileConditionalLoop, compileGenericFor, compileNumericFor } from './loops.ts';
+import { compileBinary, compileTest, compileUnary } from './operators.ts';
+import { compileGlobal, compileIndex, compileTable } from './tables.ts';
 import {
   compileCaptures,
   compileInitialization,
@@ -19,7 +19,7 @@ import {
   compileWrite,
   isInCell,
   slotOf,
-} from './variables.js';
+} from './variables.ts';
 
 /** The JavaScript frames that the parser and the compiler need for the deepest source. */
 const COMPILER_FRAMES = 2_000;

@@ -1,8 +1,8 @@
 /** What the parts of the compiler share. Each node of the tree becomes a closure over a frame. */
 
-import { type Chunk, failAt, type Site } from '../runtime/stack.js';
-import { type Field, fieldOf, type Frame, type Value } from '../runtime/values.js';
-import type { Expression } from '../syntax/tree.js';
+import { type Chunk, failAt, type Site } from '../runtime/stack.ts';
+import { type Field, fieldOf, type Frame, type Value } from '../runtime/values.ts';
+import type { Expression } from '../syntax/tree.ts';
 
 export type Evaluate = (frame: Frame) => Value;
 export type Test = (frame: Frame) => boolean;

@@ -1,16 +1,16 @@
 /** Compiles loops around their compiled bodies. A body charges the meter each time it runs. */
 
-import { call } from '../runtime/calls.js';
-import { NEXT, NEXT_ELEMENT } from '../runtime/iterators.js';
-import { charge } from '../runtime/meter.js';
-import { toNumber } from '../runtime/numbers.js';
-import { failAt } from '../runtime/stack.js';
-import { type Frame, listOf, LuaTable, type Value } from '../runtime/values.js';
-import type { ConditionalLoop, ForLoop } from '../syntax/tree.js';
-import { compileList } from './calls.js';
-import { BREAK, type Context, type Evaluate, type Execute } from './context.js';
-import { compileTest } from './operators.js';
-import { compileInitialization } from './variables.js';
+import { call } from '../runtime/calls.ts';
+import { NEXT, NEXT_ELEMENT } from '../runtime/iterators.ts';
+import { charge } from '../runtime/meter.ts';
+import { toNumber } from '../runtime/numbers.ts';
+import { failAt } from '../runtime/stack.ts';
+import { type Frame, listOf, LuaTable, type Value } from '../runtime/values.ts';
+import type { ConditionalLoop, ForLoop } from '../syntax/tree.ts';
+import { compileList } from './calls.ts';
+import { BREAK, type Context, type Evaluate, type Execute } from './context.ts';
+import { compileTest } from './operators.ts';
+import { compileInitialization } from './variables.ts';
 
 function afterLoop(outcome: unknown): unknown {
   return outcome === BREAK ? undefined : outcome;

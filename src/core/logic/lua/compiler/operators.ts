@@ -3,9 +3,9 @@
  * optimizes by source position.
  */
 
-import { failOnType } from '../runtime/calls.js';
-import { allocateString, charge } from '../runtime/meter.js';
-import { toText } from '../runtime/numbers.js';
+import { failOnType } from '../runtime/calls.ts';
+import { allocateString, charge } from '../runtime/meter.ts';
+import { toText } from '../runtime/numbers.ts';
 import {
   arithmetic,
   concatenate,
@@ -15,10 +15,10 @@ import {
   isText,
   modulo,
   type Operation,
-} from '../runtime/operators.js';
-import { type Frame, isTruthy, LuaTable, type Value } from '../runtime/values.js';
-import type { ArithmeticOperator, Binary, Expression, Unary } from '../syntax/tree.js';
-import { compileList } from './calls.js';
+} from '../runtime/operators.ts';
+import { type Frame, isTruthy, LuaTable, type Value } from '../runtime/values.ts';
+import type { ArithmeticOperator, Binary, Expression, Unary } from '../syntax/tree.ts';
+import { compileList } from './calls.ts';
 import {
   type Context,
   describe,
@@ -26,8 +26,8 @@ import {
   type Execute,
   MAX_SHORT_STRING,
   type Test,
-} from './context.js';
-import { GrowingString } from './variables.js';
+} from './context.ts';
+import { GrowingString } from './variables.ts';
 
 const COMPARISONS = new Set(['==', '~=', '<', '<=', '>', '>=']);
 

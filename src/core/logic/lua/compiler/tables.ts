@@ -1,6 +1,6 @@
 /** Compiles table constructors and reads from tables. */
 
-import { checkKey, environment, index } from '../runtime/operators.js';
+import { checkKey, environment, index } from '../runtime/operators.ts';
 import {
   type Field,
   fieldOf,
@@ -8,16 +8,16 @@ import {
   listOf,
   LuaTable,
   type Value,
-} from '../runtime/values.js';
-import type { Index, TableItem } from '../syntax/tree.js';
-import { compileList, compileMultiple, isMultiple } from './calls.js';
+} from '../runtime/values.ts';
+import type { Index, TableItem } from '../syntax/tree.ts';
+import { compileList, compileMultiple, isMultiple } from './calls.ts';
 import {
   constantField,
   type Context,
   describe,
   type Evaluate,
   MAX_SHORT_STRING,
-} from './context.js';
+} from './context.ts';
 
 /** Lua stores the elements of a list in groups of this size, after the fields among them. */
 const ELEMENTS_PER_GROUP = 50;

@@ -3,12 +3,12 @@
  * changes, and shares a cell with the enclosing function otherwise.
  */
 
-import { FIRST_LOCAL_SLOT, UPVALUES_SLOT } from '../runtime/calls.js';
-import { type Cell, cellOf, setCell } from '../runtime/journal.js';
-import { allocate, allocateString, SLOT_BYTES } from '../runtime/meter.js';
-import type { Frame, Value } from '../runtime/values.js';
-import type { Local, Upvalue, Variable } from '../syntax/tree.js';
-import type { Evaluate } from './context.js';
+import { FIRST_LOCAL_SLOT, UPVALUES_SLOT } from '../runtime/calls.ts';
+import { type Cell, cellOf, setCell } from '../runtime/journal.ts';
+import { allocate, allocateString, SLOT_BYTES } from '../runtime/meter.ts';
+import type { Frame, Value } from '../runtime/values.ts';
+import type { Local, Upvalue, Variable } from '../syntax/tree.ts';
+import type { Evaluate } from './context.ts';
 
 /** Returns undefined, so that a statement can end with it. */
 export type Store = (frame: Frame, value: Value) => undefined;

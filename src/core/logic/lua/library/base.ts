@@ -1,6 +1,6 @@
 /** Lua's global functions. Like Redis 7.0.15, omnikv has no `print`, `getfenv` or `setfenv`. */
 
-import { compileChunk } from '../compiler/compile.js';
+import { compileChunk } from '../compiler/compile.ts';
 import {
   anyArgument,
   failOnArgument,
@@ -10,21 +10,21 @@ import {
   optionArgument,
   stringArgument,
   tableArgument,
-} from '../runtime/arguments.js';
-import { call, protect } from '../runtime/calls.js';
-import { NEXT, NEXT_ELEMENT } from '../runtime/iterators.js';
-import { allocateString, charge, chargeList } from '../runtime/meter.js';
-import { endsAt, skipSpaces, toNumber, toText } from '../runtime/numbers.js';
+} from '../runtime/arguments.ts';
+import { call, protect } from '../runtime/calls.ts';
+import { NEXT, NEXT_ELEMENT } from '../runtime/iterators.ts';
+import { allocateString, charge, chargeList } from '../runtime/meter.ts';
+import { endsAt, skipSpaces, toNumber, toText } from '../runtime/numbers.ts';
 import {
   checkKey,
   checkWritable,
   metamethod,
   metatableOf,
   rawEquals,
-} from '../runtime/operators.js';
-import { addressOf } from '../runtime/run-state.js';
-import { fail, LuaError, NATIVE_SITE, raise, siteAt, withPosition } from '../runtime/stack.js';
-import { beforeZero, detached, StringBuilder } from '../runtime/strings.js';
+} from '../runtime/operators.ts';
+import { addressOf } from '../runtime/run-state.ts';
+import { fail, LuaError, NATIVE_SITE, raise, siteAt, withPosition } from '../runtime/stack.ts';
+import { beforeZero, detached, StringBuilder } from '../runtime/strings.ts';
 import {
   fieldOf,
   firstOf,
@@ -36,8 +36,8 @@ import {
   type Result,
   typeName,
   type Value,
-} from '../runtime/values.js';
-import type { Members } from './define.js';
+} from '../runtime/values.ts';
+import type { Members } from './define.ts';
 
 const TO_STRING = fieldOf('__tostring');
 const METATABLE = fieldOf('__metatable');

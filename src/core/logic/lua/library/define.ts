@@ -1,4 +1,4 @@
-import { LuaFunction, LuaTable, type Native, type Value } from '../runtime/values.js';
+import { LuaFunction, LuaTable, type Native, type Value } from '../runtime/values.ts';
 
 /** The members of a library, by name. */
 export type Members = Readonly<Record<string, Native | Value>>;

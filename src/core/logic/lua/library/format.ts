@@ -1,11 +1,11 @@
 /** `string.format`, which follows C's `printf`. */
 
-import { failOnArgument, numberArgument, stringArgument } from '../runtime/arguments.js';
-import { allocateString, charge, chargeComparison, STRING_BYTES } from '../runtime/meter.js';
-import { formatMagnitude, isNegative, toInteger, toUnsigned } from '../runtime/numbers.js';
-import { fail } from '../runtime/stack.js';
-import { beforeZero, StringBuilder } from '../runtime/strings.js';
-import type { Value } from '../runtime/values.js';
+import { failOnArgument, numberArgument, stringArgument } from '../runtime/arguments.ts';
+import { allocateString, charge, chargeComparison, STRING_BYTES } from '../runtime/meter.ts';
+import { formatMagnitude, isNegative, toInteger, toUnsigned } from '../runtime/numbers.ts';
+import { fail } from '../runtime/stack.ts';
+import { beforeZero, StringBuilder } from '../runtime/strings.ts';
+import type { Value } from '../runtime/values.ts';
 
 interface Directive {
   readonly flags: string;

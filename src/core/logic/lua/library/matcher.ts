@@ -1,9 +1,9 @@
 /** Matches Lua patterns by backtracking. Every step is charged, so no pattern can run unbounded. */
 
-import { charge, chargeScan } from '../runtime/meter.js';
-import { fail } from '../runtime/stack.js';
-import { beforeZero, substring } from '../runtime/strings.js';
-import type { Value } from '../runtime/values.js';
+import { charge, chargeScan } from '../runtime/meter.ts';
+import { fail } from '../runtime/stack.ts';
+import { beforeZero, substring } from '../runtime/strings.ts';
+import type { Value } from '../runtime/values.ts';
 
 const MAX_CAPTURES = 32;
 /** Each capture and each quantifier that has alternatives left needs a level of recursion. */

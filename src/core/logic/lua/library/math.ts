@@ -1,13 +1,13 @@
 /** The `math` and `bit` libraries. */
 
-import { failOnArgument, intArgument, numberArgument } from '../runtime/arguments.js';
-import { allocateString, charge } from '../runtime/meter.js';
-import { scale } from '../runtime/numbers.js';
-import { exp, log, power } from '../runtime/powers.js';
-import { running } from '../runtime/run-state.js';
-import { fail } from '../runtime/stack.js';
-import { type Native, NO_VALUES, type Result, type Value } from '../runtime/values.js';
-import type { Members } from './define.js';
+import { failOnArgument, intArgument, numberArgument } from '../runtime/arguments.ts';
+import { allocateString, charge } from '../runtime/meter.ts';
+import { scale } from '../runtime/numbers.ts';
+import { exp, log, power } from '../runtime/powers.ts';
+import { running } from '../runtime/run-state.ts';
+import { fail } from '../runtime/stack.ts';
+import { type Native, NO_VALUES, type Result, type Value } from '../runtime/values.ts';
+import type { Members } from './define.ts';
 
 const RADIANS_PER_DEGREE = Math.PI / 180;
 

@@ -7,20 +7,20 @@ import {
   longArgument,
   MAX_VALUES,
   stringArgument,
-} from '../runtime/arguments.js';
-import { call } from '../runtime/calls.js';
-import { cellOf, setCell } from '../runtime/journal.js';
+} from '../runtime/arguments.ts';
+import { call } from '../runtime/calls.ts';
+import { cellOf, setCell } from '../runtime/journal.ts';
 import {
   allocate,
   charge,
   allocateString,
   chargeComparison,
   chargeScan,
-} from '../runtime/meter.js';
-import { toText } from '../runtime/numbers.js';
-import { index } from '../runtime/operators.js';
-import { fail, nativeSite } from '../runtime/stack.js';
-import { repeat, StringBuilder, stringOfBytes, substring } from '../runtime/strings.js';
+} from '../runtime/meter.ts';
+import { toText } from '../runtime/numbers.ts';
+import { index } from '../runtime/operators.ts';
+import { fail, nativeSite } from '../runtime/stack.ts';
+import { repeat, StringBuilder, stringOfBytes, substring } from '../runtime/strings.ts';
 import {
   firstOf,
   isTruthy,
@@ -30,10 +30,10 @@ import {
   type Result,
   typeName,
   type Value,
-} from '../runtime/values.js';
-import type { Members } from './define.js';
-import { format } from './format.js';
-import { Matcher, NO_MATCH } from './matcher.js';
+} from '../runtime/values.ts';
+import type { Members } from './define.ts';
+import { format } from './format.ts';
+import { Matcher, NO_MATCH } from './matcher.ts';
 
 const REPLACEMENT_SITE = nativeSite(12);
 const NON_ASCII = /[\x80-\xff]/;

@@ -5,13 +5,13 @@ import {
   intArgument,
   stringArgument,
   tableArgument,
-} from '../runtime/arguments.js';
-import { call } from '../runtime/calls.js';
-import { charge } from '../runtime/meter.js';
-import { toText } from '../runtime/numbers.js';
-import { checkWritable, isLess } from '../runtime/operators.js';
-import { fail, NATIVE_SITE, nativeSite } from '../runtime/stack.js';
-import { StringBuilder } from '../runtime/strings.js';
+} from '../runtime/arguments.ts';
+import { call } from '../runtime/calls.ts';
+import { charge } from '../runtime/meter.ts';
+import { toText } from '../runtime/numbers.ts';
+import { checkWritable, isLess } from '../runtime/operators.ts';
+import { fail, NATIVE_SITE, nativeSite } from '../runtime/stack.ts';
+import { StringBuilder } from '../runtime/strings.ts';
 import {
   firstOf,
   isTruthy,
@@ -20,8 +20,8 @@ import {
   type Result,
   typeName,
   type Value,
-} from '../runtime/values.js';
-import type { Members } from './define.js';
+} from '../runtime/values.ts';
+import type { Members } from './define.ts';
 
 /** The sort recurses into the smaller part only, so its depth is logarithmic. */
 const COMPARISON_SITE = nativeSite(40);

@@ -1,8 +1,8 @@
 /** Checks the arguments of native functions. `at` counts from 0, and messages count from 1. */
 
-import { toInteger, toNumber, toText } from './numbers.js';
-import { fail, siteAt } from './stack.js';
-import { LuaFunction, LuaTable, typeName, type Value } from './values.js';
+import { toInteger, toNumber, toText } from './numbers.ts';
+import { fail, siteAt } from './stack.ts';
+import { LuaFunction, LuaTable, typeName, type Value } from './values.ts';
 
 /** The most arguments and results that one call of a library function can have together. */
 export const MAX_VALUES = 8_000;

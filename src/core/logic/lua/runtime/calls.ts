@@ -3,8 +3,8 @@
  * and then the local variables, starting with the parameters.
  */
 
-import { charge, chargeList } from './meter.js';
-import { enter, failAt, leave, LuaError, NATIVE_SITE, type Site, stack } from './stack.js';
+import { charge, chargeList } from './meter.ts';
+import { enter, failAt, leave, LuaError, NATIVE_SITE, type Site, stack } from './stack.ts';
 import {
   fieldOf,
   type Frame,
@@ -15,7 +15,7 @@ import {
   type Result,
   typeName,
   type Value,
-} from './values.js';
+} from './values.ts';
 
 export const UPVALUES_SLOT = 0;
 export const VARARGS_SLOT = 1;

@@ -1,8 +1,8 @@
 /** The iterators of `pairs` and `ipairs`, which compiled loops recognize. */
 
-import { intArgument, tableArgument } from './arguments.js';
-import { raise } from './stack.js';
-import { LuaFunction, NO_VALUES } from './values.js';
+import { intArgument, tableArgument } from './arguments.ts';
+import { raise } from './stack.ts';
+import { LuaFunction, NO_VALUES } from './values.ts';
 
 export const NEXT = new LuaFunction((args) => {
   const table = tableArgument(args, 0);

@@ -9,7 +9,7 @@
  * order of `pairs`, even if the budget ends in the middle of an operation.
  */
 
-import { allocate } from './meter.js';
+import { allocate } from './meter.ts';
 
 export type Undo = () => void;
 

@@ -1,7 +1,7 @@
 /** Converts between numbers and text as C's `strtod` and `printf` do. */
 
-import { allocateString, charge, chargeScan } from './meter.js';
-import type { Value } from './values.js';
+import { allocateString, charge, chargeScan } from './meter.ts';
+import type { Value } from './values.ts';
 
 const DECIMAL = /[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?/iy;
 const HEXADECIMAL = /([+-]?)0x(?=\.?[\da-f])([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d+))?/iy;

@@ -1,10 +1,10 @@
 /** The complete rules of Lua's operators, with coercions, metamethods and errors. */
 
-import { call, failOnType } from './calls.js';
-import { charge, allocateString, chargeComparison } from './meter.js';
-import { toNumber, toText } from './numbers.js';
-import { power } from './powers.js';
-import { failAt, NATIVE_SITE, type Site } from './stack.js';
+import { call, failOnType } from './calls.ts';
+import { charge, allocateString, chargeComparison } from './meter.ts';
+import { toNumber, toText } from './numbers.ts';
+import { power } from './powers.ts';
+import { failAt, NATIVE_SITE, type Site } from './stack.ts';
 import {
   type Field,
   fieldOf,
@@ -15,7 +15,7 @@ import {
   LuaTable,
   typeName,
   type Value,
-} from './values.js';
+} from './values.ts';
 
 /** The tables of the sandbox in which the current script runs. */
 export const environment = { globals: new LuaTable(), stringMetatable: new LuaTable() };

@@ -4,7 +4,7 @@
  * a stored amount, such as one with compound interest.
  */
 
-import { charge } from './meter.js';
+import { charge } from './meter.ts';
 
 /** A number with about 100 bits: the sum of a double and of its rounding error. */
 type Wide = readonly [high: number, low: number];

@@ -1,9 +1,9 @@
 /** Measures the values that a host keeps between runs. */
 
-import type { Cell } from './journal.js';
-import { SLOT_BYTES, STRING_BYTES } from './meter.js';
-import { detached } from './strings.js';
-import { LuaFunction, LuaTable, type Value } from './values.js';
+import type { Cell } from './journal.ts';
+import { SLOT_BYTES, STRING_BYTES } from './meter.ts';
+import { detached } from './strings.ts';
+import { LuaFunction, LuaTable, type Value } from './values.ts';
 
 /** A closure, or a cell of a variable, with the address that it may have. */
 const OBJECT_BYTES = 128;

@@ -1,6 +1,6 @@
 /** The state of the standard libraries. Scripts share the libraries, so the host supplies it for each run. */
 
-import { allocate, charge } from './meter.js';
+import { allocate, charge } from './meter.ts';
 
 /** A run replaces the settings and never changes them in place, so the host can return to earlier ones. */
 export interface RunState {

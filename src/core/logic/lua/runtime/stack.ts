@@ -1,7 +1,7 @@
 /** The call stack, which bounds recursion and gives errors their positions. */
 
-import { charge, allocateString } from './meter.js';
-import type { Value } from './values.js';
+import { charge, allocateString } from './meter.ts';
+import type { Value } from './values.ts';
 
 export interface Chunk {
   /** The name that the chunk was compiled under, such as `@user_script`. */

@@ -1,6 +1,6 @@
 /** Builds and cuts byte strings, and charges for it. */
 
-import { allocate, charge, allocateString, chargeComparison, STRING_BYTES } from './meter.js';
+import { allocate, charge, allocateString, chargeComparison, STRING_BYTES } from './meter.ts';
 
 const PIECES_PER_GROUP = 512;
 /** The engine copies a shorter substring. */

@@ -1,8 +1,8 @@
 /** Lua's values. They are in one file because tables, functions and values refer to each other. */
 
-import { journal, record, save } from './journal.js';
-import { allocate, charge, chargeScan, SLOT_BYTES } from './meter.js';
-import { addressOf } from './run-state.js';
+import { journal, record, save } from './journal.ts';
+import { allocate, charge, chargeScan, SLOT_BYTES } from './meter.ts';
+import { addressOf } from './run-state.ts';
 
 /** The only userdata: `cjson.null`. */
 export const NULL_POINTER = Symbol('null');

@@ -1,8 +1,8 @@
 /** Splits Lua 5.1 source into tokens. */
 
-import { allocate, allocateString, charge, chargeScan } from '../runtime/meter.js';
-import { isSpace, toNumber } from '../runtime/numbers.js';
-import { type Chunk, raise } from '../runtime/stack.js';
+import { allocate, allocateString, charge, chargeScan } from '../runtime/meter.ts';
+import { isSpace, toNumber } from '../runtime/numbers.ts';
+import { type Chunk, raise } from '../runtime/stack.ts';
 
 export interface Token {
   /** `<name>`, `<number>`, `<string>` or `<eof>`, or else the keyword or symbol itself. */

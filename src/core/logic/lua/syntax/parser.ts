@@ -3,10 +3,10 @@
  * its depth, read byte strings, and report errors in Lua's words, which clients show to their users.
  */
 
-import { toNumber } from '../runtime/numbers.js';
-import type { Chunk } from '../runtime/stack.js';
-import { describeToken, Lexer, type Token } from './lexer.js';
-import { FunctionScope } from './scope.js';
+import { toNumber } from '../runtime/numbers.ts';
+import type { Chunk } from '../runtime/stack.ts';
+import { describeToken, Lexer, type Token } from './lexer.ts';
+import { FunctionScope } from './scope.ts';
 import type {
   BinaryOperator,
   Block,
@@ -16,7 +16,7 @@ import type {
   Statement,
   TableItem,
   Target,
-} from './tree.js';
+} from './tree.ts';
 
 const MAX_SYNTAX_LEVELS = 200;
 

@@ -1,7 +1,7 @@
 /** The variables that are visible in one function while it is parsed. */
 
-import { allocate, charge, chargeComparison } from '../runtime/meter.js';
-import type { Local, Upvalue, Variable } from './tree.js';
+import { allocate, charge, chargeComparison } from '../runtime/meter.ts';
+import type { Local, Upvalue, Variable } from './tree.ts';
 
 const MAX_LOCALS = 200;
 const MAX_UPVALUES = 60;

@@ -3,16 +3,16 @@
  * a cluster whose upgrade is not finished, and replays the logs of earlier releases.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { RecordedFailure, RecordedSuccess } from '../../kv/operations/machine.js';
-import { CheckRecorder } from '../check-recorder.js';
-import { MachineCode, type Lineage } from '../machine-code.js';
-import { MachineState, type Outcome } from '../machine-state.js';
-import type { AnyMachine, ApplyContext } from '../machine.js';
-import { ParsedCommands } from '../parsed-commands.js';
-import { Repeater, type RepeatedAttempt } from '../repeater.js';
-import { savedChecksum } from '../saved-checksum.js';
-import { Verifier } from '../verifier.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { RecordedFailure, RecordedSuccess } from '../../kv/operations/machine.ts';
+import { CheckRecorder } from '../check-recorder.ts';
+import { MachineCode, type Lineage } from '../machine-code.ts';
+import { MachineState, type Outcome } from '../machine-state.ts';
+import type { AnyMachine, ApplyContext } from '../machine.ts';
+import { ParsedCommands } from '../parsed-commands.ts';
+import { Repeater, type RepeatedAttempt } from '../repeater.ts';
+import { savedChecksum } from '../saved-checksum.ts';
+import { Verifier } from '../verifier.ts';
 
 export class CommandRunner {
   /** These two are set if this is a dry run of a machine that is checked. */

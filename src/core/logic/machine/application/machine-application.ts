@@ -10,14 +10,14 @@
  * In a snapshot, the content is UTF-8 text that is cut into chunks: one line of JSON, and then the state.
  */
 
-import { assert } from '../../../base/assert.js';
-import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.js';
-import type { DryRunApplication, DryRunChecks, LogTime } from '../../kv/application.js';
-import type { Digest } from '../../kv/digest.js';
-import type { ContentPart, FrozenContent } from '../../kv/frozen-state.js';
-import type { MemoryUse } from '../../kv/memory-use.js';
-import { EFFECTS_LEVEL } from '../../kv/model/format-constants.js';
-import type { Operation } from '../../kv/operations/index.js';
+import { assert } from '../../../base/assert.ts';
+import { SNAPSHOT_CHUNK_BYTES } from '../../../base/limits.ts';
+import type { DryRunApplication, DryRunChecks, LogTime } from '../../kv/application.ts';
+import type { Digest } from '../../kv/digest.ts';
+import type { ContentPart, FrozenContent } from '../../kv/frozen-state.ts';
+import type { MemoryUse } from '../../kv/memory-use.ts';
+import { EFFECTS_LEVEL } from '../../kv/model/format-constants.ts';
+import type { Operation } from '../../kv/operations/index.ts';
 import {
   isEffect,
   type Apply,
@@ -25,12 +25,12 @@ import {
   type MachineReply,
   type RecordedEffect,
   type RecordedOutcome,
-} from '../../kv/operations/machine.js';
-import type { OperationReply } from '../../kv/operations/replies.js';
-import { CommandRunner } from './command-runner.js';
-import { EffectState } from '../effects/effect-state.js';
-import type { Lineage } from '../machine-code.js';
-import type { AnyMachine } from '../machine.js';
+} from '../../kv/operations/machine.ts';
+import type { OperationReply } from '../../kv/operations/replies.ts';
+import { CommandRunner } from './command-runner.ts';
+import { EffectState } from '../effects/effect-state.ts';
+import type { Lineage } from '../machine-code.ts';
+import type { AnyMachine } from '../machine.ts';
 
 type JoinedNode = Omit<Enroll, 'kind'>;
 

@@ -1,8 +1,8 @@
 /** Finds the edits that turn a stored container into a new one. Any of them is right; few are better. */
 
-import { childOf, isCollection, isObject, type Collection, type Fields } from './data.js';
-import type { EditCode, Splice } from './patch.js';
-import { Place } from './place.js';
+import { childOf, isCollection, isObject, type Collection, type Fields } from './data.ts';
+import type { EditCode, Splice } from './patch.ts';
+import { Place } from './place.ts';
 
 export interface Comparer {
   /** Whether the identity of a value tells which stored object it is. Otherwise its content does. */

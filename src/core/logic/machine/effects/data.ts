@@ -2,9 +2,9 @@
 
 import { types } from 'node:util';
 
-import { classOf, hasHoles } from '../data-codec.js';
-import { LEAVES } from '../leaves.js';
-import { integrityOf, type Integrity } from '../loss-check.js';
+import { classOf, hasHoles } from '../data-codec.ts';
+import { LEAVES } from '../leaves.ts';
+import { integrityOf, type Integrity } from '../loss-check.ts';
 
 export type Fields = Record<string, unknown>;
 export type Collection = Map<unknown, unknown> & Set<unknown>;

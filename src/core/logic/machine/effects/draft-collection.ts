@@ -4,8 +4,8 @@
  * so it has own methods, not enumerable, that record the changes.
  */
 
-import { create, lock, lockOf, put, type Collection } from './data.js';
-import { draftsByView, type Draft } from './draft.js';
+import { create, lock, lockOf, put, type Collection } from './data.ts';
+import { draftsByView, type Draft } from './draft.ts';
 
 type Method = (this: unknown, ...given: unknown[]) => unknown;
 /** Runs after the built-in method, and gets its first argument and its result. */

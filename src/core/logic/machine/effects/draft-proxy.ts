@@ -3,8 +3,8 @@
  * ordinary data. The traps only record what is written, and which children the command obtains.
  */
 
-import { lockOf, type Fields } from './data.js';
-import { draftsByView, type Draft } from './draft.js';
+import { lockOf, type Fields } from './data.ts';
+import { draftsByView, type Draft } from './draft.ts';
 
 type Method = (this: unknown, ...given: unknown[]) => unknown;
 /** Runs the method `native` of arrays on the target of a draft. */

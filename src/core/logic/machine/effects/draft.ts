@@ -2,13 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 
-import { classOf, hasHoles } from '../data-codec.js';
-import { bytesOf } from '../leaves.js';
-import { childOf, hasKey, isCollection, isObject, locks, put, remove } from './data.js';
-import type { Collection } from './data.js';
-import type { PatchWriter } from './patch-writer.js';
-import { applyEdit, splice, type Edit, type Splice, type Step } from './patch.js';
-import { Place } from './place.js';
+import { classOf, hasHoles } from '../data-codec.ts';
+import { bytesOf } from '../leaves.ts';
+import { childOf, hasKey, isCollection, isObject, locks, put, remove } from './data.ts';
+import type { Collection } from './data.ts';
+import type { PatchWriter } from './patch-writer.ts';
+import { applyEdit, splice, type Edit, type Splice, type Step } from './patch.ts';
+import { Place } from './place.ts';
 
 /** What a draft needs of its working copy. */
 export interface DraftOwner {

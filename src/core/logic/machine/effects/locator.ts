@@ -1,9 +1,9 @@
 /** Finds the places in the stored state of the drafts that one patch needs. */
 
-import { LEAVES } from '../leaves.js';
-import { childOf, hasKey, isCollection, isObject, type Collection } from './data.js';
-import type { Draft } from './draft.js';
-import { Place } from './place.js';
+import { LEAVES } from '../leaves.ts';
+import { childOf, hasKey, isCollection, isObject, type Collection } from './data.ts';
+import type { Draft } from './draft.ts';
+import { Place } from './place.ts';
 
 /** After this many searches in single containers, one search through all of them is cheaper. */
 const MAX_REPAIRS = 8;

@@ -1,11 +1,11 @@
 /** Runs the commands of a machine without `save` on drafts. Each command gets its own patch. */
 
-import { isCloneError } from '../../../base/error-texts.js';
-import { deepCopy } from './data.js';
-import { joinPatches, NO_CHANGE, type Holder } from './patch.js';
-import type { Call, Outcome, Release } from './release.js';
-import type { StoredState } from './stored-state.js';
-import { WorkingCopy } from './working-copy.js';
+import { isCloneError } from '../../../base/error-texts.ts';
+import { deepCopy } from './data.ts';
+import { joinPatches, NO_CHANGE, type Holder } from './patch.ts';
+import type { Call, Outcome, Release } from './release.ts';
+import type { StoredState } from './stored-state.ts';
+import { WorkingCopy } from './working-copy.ts';
 
 export class PlainRunner {
   readonly #release: Release;

@@ -1,16 +1,16 @@
 /** Calls the code of a user's machine. That code gets only copies of stored data. */
 
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import { checkMachineData, type MachineReply } from '../../kv/operations/machine.js';
-import { decodeData, encodeData } from '../data-codec.js';
-import { fieldsOf } from '../machine-code.js';
-import { discardIfThenable, messageOf } from '../machine-state.js';
-import type { AnyMachine, ApplyContext } from '../machine.js';
-import { NotData } from '../not-data.js';
-import { failureOf } from '../thrown.js';
-import { deepCopy, isObject, type Fields } from './data.js';
-import { diff } from './patch-writer.js';
-import { applyPatch, NO_CHANGE, type Holder } from './patch.js';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { checkMachineData, type MachineReply } from '../../kv/operations/machine.ts';
+import { decodeData, encodeData } from '../data-codec.ts';
+import { fieldsOf } from '../machine-code.ts';
+import { discardIfThenable, messageOf } from '../machine-state.ts';
+import type { AnyMachine, ApplyContext } from '../machine.ts';
+import { NotData } from '../not-data.ts';
+import { failureOf } from '../thrown.ts';
+import { deepCopy, isObject, type Fields } from './data.ts';
+import { diff } from './patch-writer.ts';
+import { applyPatch, NO_CHANGE, type Holder } from './patch.ts';
 
 export interface Outcome {
   reply: MachineReply;

@@ -3,10 +3,10 @@
  * instance is saved and compared with the stored state once for each batch.
  */
 
-import { ComparisonBudget } from '../comparison-budget.js';
-import { applyPatch, type Holder } from './patch.js';
-import { rejection, type Call, type Outcome, type Release } from './release.js';
-import type { StoredState } from './stored-state.js';
+import { ComparisonBudget } from '../comparison-budget.ts';
+import { applyPatch, type Holder } from './patch.ts';
+import { rejection, type Call, type Outcome, type Release } from './release.ts';
+import type { StoredState } from './stored-state.ts';
 
 type Pending = readonly [Call, Outcome];
 

@@ -1,10 +1,10 @@
 /** The replicated state of a user's machine. No code of the user can reach it, and only patches change it. */
 
-import { classOf } from '../data-codec.js';
-import { LEAVES } from '../leaves.js';
-import { childOf, deepCopy, hasKey, isObject, type Collection } from './data.js';
-import { diff } from './patch-writer.js';
-import { applyPatch, type Edit, type Holder, type Splice, type Step } from './patch.js';
+import { classOf } from '../data-codec.ts';
+import { LEAVES } from '../leaves.ts';
+import { childOf, deepCopy, hasKey, isObject, type Collection } from './data.ts';
+import { diff } from './patch-writer.ts';
+import { applyPatch, type Edit, type Holder, type Splice, type Step } from './patch.ts';
 
 /** The typical lengths in an encoded state of an object without its content, and of a number. */
 const OBJECT_LENGTH = 32;

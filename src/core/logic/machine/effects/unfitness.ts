@@ -3,12 +3,12 @@
  * `save` do not know a property. Carrying such properties over instead would undo migrations.
  */
 
-import { classOf } from '../data-codec.js';
-import { messageOf } from '../machine-state.js';
-import { stepOf } from '../not-data.js';
-import { deepCopy, isObject, type Collection, type Fields } from './data.js';
-import type { Holder } from './patch.js';
-import type { Release } from './release.js';
+import { classOf } from '../data-codec.ts';
+import { messageOf } from '../machine-state.ts';
+import { stepOf } from '../not-data.ts';
+import { deepCopy, isObject, type Collection, type Fields } from './data.ts';
+import type { Holder } from './patch.ts';
+import type { Release } from './release.ts';
 
 /** A property that the stored objects at one path have, and that none of the saved ones has. */
 interface Loss {

@@ -4,17 +4,17 @@
  * that depends on what the command has used.
  */
 
-import { classOf, hasHoles } from '../data-codec.js';
-import { LEAVES } from '../leaves.js';
-import { LossCheck } from '../loss-check.js';
-import { convertChildren, create, isCollection, isObject, lock, locks, put } from './data.js';
-import { remove, shallowCopy, type Collection } from './data.js';
-import { differsFromShadow, startRecording, withoutMethods } from './draft-collection.js';
-import { proxyOf } from './draft-proxy.js';
-import { Draft, draftsByView, type DraftOwner } from './draft.js';
-import { Locator } from './locator.js';
-import { PatchWriter } from './patch-writer.js';
-import type { Holder, Step } from './patch.js';
+import { classOf, hasHoles } from '../data-codec.ts';
+import { LEAVES } from '../leaves.ts';
+import { LossCheck } from '../loss-check.ts';
+import { convertChildren, create, isCollection, isObject, lock, locks, put } from './data.ts';
+import { remove, shallowCopy, type Collection } from './data.ts';
+import { differsFromShadow, startRecording, withoutMethods } from './draft-collection.ts';
+import { proxyOf } from './draft-proxy.ts';
+import { Draft, draftsByView, type DraftOwner } from './draft.ts';
+import { Locator } from './locator.ts';
+import { PatchWriter } from './patch-writer.ts';
+import type { Holder, Step } from './patch.ts';
 
 /** A collection up to this size is compared after each command that reaches it. */
 const MAX_COMPARED_SIZE = 32;

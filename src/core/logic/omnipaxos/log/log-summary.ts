@@ -6,8 +6,8 @@
  * two moments, so a late message cannot make two healthy logs look different.
  */
 
-import { compareBallots, type LogIndex } from '../model/ballot.js';
-import type { LogExtent } from '../model/messages.js';
+import { compareBallots, type LogIndex } from '../model/ballot.ts';
+import type { LogExtent } from '../model/messages.ts';
 
 /** Whether one log ends before entries that the other has decided in an earlier round. */
 export function haveImpossibleLengths(a: LogExtent, b: LogExtent): boolean {

@@ -12,10 +12,10 @@ import {
   type Ballot,
   type LogIndex,
   type Pid,
-} from '../model/ballot.js';
-import type { LogSlice, Prepare } from '../model/messages.js';
-import type { ReplicatedLog } from './replicated-log.js';
-import { MAX_SYNC_BYTES } from '../../../base/limits.js';
+} from '../model/ballot.ts';
+import type { LogSlice, Prepare } from '../model/messages.ts';
+import type { ReplicatedLog } from './replicated-log.ts';
+import { MAX_SYNC_BYTES } from '../../../base/limits.ts';
 
 /** The state of a server's log, as reported in its Promise. */
 export interface PromisedLog {

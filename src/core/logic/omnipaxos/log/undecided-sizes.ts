@@ -4,7 +4,7 @@
  * Invariant: one size per entry in [decidedIdx, acceptedIdx), in log order.
  */
 
-import { assert } from '../../../base/assert.js';
+import { assert } from '../../../base/assert.ts';
 
 export class UndecidedSizes {
   #sizes: number[] = [];

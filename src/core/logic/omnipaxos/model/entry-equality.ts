@@ -7,7 +7,7 @@
  * equality function to `build`.
  */
 
-import { hasEqualBytes, isBytes } from '../../../base/bytes.js';
+import { hasEqualBytes, isBytes } from '../../../base/bytes.ts';
 
 /** The pairs of objects already visited. This ends the recursion for cyclic entries. */
 type Visited = Map<object, Set<object>>;

@@ -6,8 +6,8 @@
  * intersects every ordinary quorum (M18).
  */
 
-import type { Membership } from '../../../base/membership.js';
-import type { ConfigurationId, Pid } from './ballot.js';
+import type { Membership } from '../../../base/membership.ts';
+import type { ConfigurationId, Pid } from './ballot.ts';
 
 export class Members {
   readonly configurationId: ConfigurationId;

@@ -5,9 +5,9 @@
  * kind and field, and the compiler reports a missing one.
  */
 
-import { isObject } from '../../../base/json.js';
-import { MAX_PID } from '../../../base/limits.js';
-import type { Ballot, ConfigurationId } from './ballot.js';
+import { isObject } from '../../../base/json.ts';
+import { MAX_PID } from '../../../base/limits.ts';
+import type { Ballot, ConfigurationId } from './ballot.ts';
 import type {
   Accepted,
   LeaderProgress,
@@ -15,7 +15,7 @@ import type {
   Message,
   MessageBody,
   SnapshotInfo,
-} from './messages.js';
+} from './messages.ts';
 
 /** Throws if one of the entries cannot be stored. */
 type EntriesCheck = (entries: readonly never[]) => void;

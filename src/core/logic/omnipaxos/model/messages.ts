@@ -8,7 +8,7 @@
  * `waits-for.ts` lists the writes that must be durable before each kind is sent.
  */
 
-import type { Ballot, ConfigurationId, LogIndex, Pid } from './ballot.js';
+import type { Ballot, ConfigurationId, LogIndex, Pid } from './ballot.ts';
 
 /** Consecutive log entries. `entries[0]` is at index `firstIdx`. */
 export interface LogSlice<T> {

@@ -6,8 +6,8 @@
  * later configuration adopts it with the log, it does nothing (H23).
  */
 
-import type { Configuration } from '../../../base/membership.js';
-import type { ConfigurationId } from './ballot.js';
+import type { Configuration } from '../../../base/membership.ts';
+import type { ConfigurationId } from './ballot.ts';
 
 /** Ends a configuration and names the next one. */
 export interface StopSign {

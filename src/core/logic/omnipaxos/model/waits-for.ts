@@ -6,7 +6,7 @@
  * every kind.
  */
 
-import type { MessageBody } from './messages.js';
+import type { MessageBody } from './messages.ts';
 
 export type Wait =
   /** All writes so far, because the message reports what this server has promised or accepted. */

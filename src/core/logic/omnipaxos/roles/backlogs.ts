@@ -5,7 +5,7 @@
  * for many rounds. An election would not help, because the next leader must send the same entry.
  */
 
-import type { Pid } from '../model/ballot.js';
+import type { Pid } from '../model/ballot.ts';
 
 /** A transfer that has lasted for some rounds may pause for this many, as TCP does after a loss. */
 const MAX_PAUSE_ROUNDS = 3;

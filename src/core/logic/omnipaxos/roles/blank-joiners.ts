@@ -7,9 +7,9 @@
  * request, which show that no stop sign of its configuration had been chosen.
  */
 
-import { ballotsEqual, type Pid } from '../model/ballot.js';
-import type { Message } from '../model/messages.js';
-import type { ProtocolContext } from './protocol-context.js';
+import { ballotsEqual, type Pid } from '../model/ballot.ts';
+import type { Message } from '../model/messages.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 /** A request that this many rounds have not confirmed is dropped. The joiner repeats it. */
 const MAX_ROUNDS = 3;

@@ -7,12 +7,12 @@
  * to step down, and a follower must tell its leader where its log now ends.
  */
 
-import type { Configuration } from '../../../base/membership.js';
-import { compareBallots, type Pid } from '../model/ballot.js';
-import { handleDecidedRequest, installChunk, requestDecided } from './decided-transfer.js';
-import type { Leader } from './leader.js';
-import type { DecidedEntries, MessageBody, SnapshotOffer } from '../model/messages.js';
-import type { ProtocolContext } from './protocol-context.js';
+import type { Configuration } from '../../../base/membership.ts';
+import { compareBallots, type Pid } from '../model/ballot.ts';
+import { handleDecidedRequest, installChunk, requestDecided } from './decided-transfer.ts';
+import type { Leader } from './leader.ts';
+import type { DecidedEntries, MessageBody, SnapshotOffer } from '../model/messages.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 export type TransferBody<T> = Extract<
   MessageBody<T>,

@@ -9,16 +9,16 @@
  * candidate's ballot through the cluster and depose a healthy leader (X1).
  */
 
-import type { LogIndex, Pid } from '../model/ballot.js';
+import type { LogIndex, Pid } from '../model/ballot.ts';
 import type {
   DecidedEntries,
   DecidedRequest,
   SnapshotInfo,
   SnapshotOffer,
-} from '../model/messages.js';
-import type { ProtocolContext } from './protocol-context.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { MAX_TRANSFER_ENTRIES } from '../../../base/limits.js';
+} from '../model/messages.ts';
+import type { ProtocolContext } from './protocol-context.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { MAX_TRANSFER_ENTRIES } from '../../../base/limits.ts';
 
 /**
  * Sends one chunk of decided entries starting at `fromIdx`, if there are any. If they are

@@ -15,17 +15,17 @@ import {
   type Ballot,
   type LogIndex,
   type Pid,
-} from '../model/ballot.js';
-import { requestDecided } from './decided-transfer.js';
-import { promiseSuffix } from '../log/log-sync.js';
+} from '../model/ballot.ts';
+import { requestDecided } from './decided-transfer.ts';
+import { promiseSuffix } from '../log/log-sync.ts';
 import type {
   AcceptDecide,
   AcceptSync,
   Decide,
   LeaderProgress,
   Prepare,
-} from '../model/messages.js';
-import type { ProtocolContext } from './protocol-context.js';
+} from '../model/messages.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 type Question = 'whereToStart' | 'whoLeads' | 'whatIsDecided';
 

@@ -15,20 +15,20 @@
  * on together as soon as either of them finds the entries equal.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { haveImpossibleLengths, mustAgreeAt } from '../log/log-summary.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { ballotsEqual, type Ballot, type LogIndex, type Pid } from '../model/ballot.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { haveImpossibleLengths, mustAgreeAt } from '../log/log-summary.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { ballotsEqual, type Ballot, type LogIndex, type Pid } from '../model/ballot.ts';
 import type {
   AcceptSync,
   DecidedEntries,
   LogSummary,
   Message,
   MessageBody,
-} from '../model/messages.js';
-import type { EntryComparison } from '../model/options.js';
-import { announceDecidedIdx, requestDecided } from './decided-transfer.js';
-import type { ProtocolContext } from './protocol-context.js';
+} from '../model/messages.ts';
+import type { EntryComparison } from '../model/options.ts';
+import { announceDecidedIdx, requestDecided } from './decided-transfer.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 /** A summary covers this many entries, because two forks may have one equal entry by chance. */
 const SAMPLE_ENTRIES = 8;

@@ -3,9 +3,9 @@
  * replication messages are detected (H5).
  */
 
-import { ballotsEqual, type Pid } from '../model/ballot.js';
-import type { HeartbeatReply, LeaderProgress } from '../model/messages.js';
-import type { ProtocolContext } from './protocol-context.js';
+import { ballotsEqual, type Pid } from '../model/ballot.ts';
+import type { HeartbeatReply, LeaderProgress } from '../model/messages.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 /** Sends a heartbeat to every peer, even a disconnected one, because it may have come back. */
 export function sendHeartbeatRequests<T>(

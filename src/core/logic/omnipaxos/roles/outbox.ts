@@ -11,10 +11,10 @@ import {
   type ConfigurationId,
   type Pid,
   type StoragePosition,
-} from '../model/ballot.js';
-import type { LogSummary, Message, MessageBody } from '../model/messages.js';
-import type { ReplicatedLog } from '../log/replicated-log.js';
-import { WAITS_FOR, type Wait } from '../model/waits-for.js';
+} from '../model/ballot.ts';
+import type { LogSummary, Message, MessageBody } from '../model/messages.ts';
+import type { ReplicatedLog } from '../log/replicated-log.ts';
+import { WAITS_FOR, type Wait } from '../model/waits-for.ts';
 
 interface Held<T> {
   readonly after: StoragePosition;

@@ -3,10 +3,10 @@
  * transitions.
  */
 
-import type { Ballot, LogIndex, Pid } from '../model/ballot.js';
-import type { Follower } from './follower.js';
-import type { Leader } from './leader.js';
-import type { ProtocolContext } from './protocol-context.js';
+import type { Ballot, LogIndex, Pid } from '../model/ballot.ts';
+import type { Follower } from './follower.ts';
+import type { Leader } from './leader.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 /** A server's election state, as sent in its heartbeat replies. */
 export interface ElectionStatus {

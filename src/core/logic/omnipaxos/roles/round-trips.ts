@@ -5,8 +5,8 @@
  * round trip, and a peer that answers a backlog of heartbeats after a pause does not look distant.
  */
 
-import type { Pid } from '../model/ballot.js';
-import type { Members } from '../model/members.js';
+import type { Pid } from '../model/ballot.ts';
+import type { Members } from '../model/members.ts';
 
 /**
  * The longest round trip that counts as distance, as a multiple of the election timeout: 450 ms by

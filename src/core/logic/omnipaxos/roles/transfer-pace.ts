@@ -10,9 +10,9 @@
  * the time that a chunk of the minimum size needs (E10).
  */
 
-import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../../base/limits.js';
-import type { LogIndex, Pid } from '../model/ballot.js';
-import { maxDistanceTicks } from './round-trips.js';
+import { MAX_TRANSFER_BYTES, MIN_TRANSFER_BYTES } from '../../../base/limits.ts';
+import type { LogIndex, Pid } from '../model/ballot.ts';
+import { maxDistanceTicks } from './round-trips.ts';
 
 interface SentChunk {
   readonly endIdx: LogIndex;

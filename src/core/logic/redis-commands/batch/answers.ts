@@ -1,9 +1,9 @@
 /** Parses the replies of omnikv's leader, or of a Redis server. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { saysUnknownCommand } from '../../../base/error-texts.js';
-import { CommandError } from '../model/errors.js';
-import type { UnitResult } from './results.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { saysUnknownCommand } from '../../../base/error-texts.ts';
+import { CommandError } from '../model/errors.ts';
+import type { UnitResult } from './results.ts';
 
 /** The server answered a command with an error. A gateway may pass it on to its client. */
 export class RejectionError extends CommandError {

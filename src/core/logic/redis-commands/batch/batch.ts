@@ -3,15 +3,15 @@
  * stored, so its encoding belongs to the protocol and not to the disk format.
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { decodeAll } from '../../../base/codec/decoded.js';
-import { SlabCopies } from '../../../base/codec/slab-copies.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import type { Arguments } from '../model/command.js';
-import type { ProtocolVersion } from '../model/reply.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { decodeAll } from '../../../base/codec/decoded.ts';
+import { SlabCopies } from '../../../base/codec/slab-copies.ts';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.ts';
+import type { Arguments } from '../model/command.ts';
+import type { ProtocolVersion } from '../model/reply.ts';
 
 /** One command or one EXEC, which takes effect atomically. */
 export interface Unit {

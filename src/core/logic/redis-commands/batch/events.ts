@@ -1,11 +1,11 @@
 /** What a gateway learns from the log for its blocked clients and subscribers, and its encoding. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { decodeAll, type Decoded } from '../../../base/codec/decoded.js';
-import { oneOf } from '../../../base/codec/fields.js';
-import { MAX_EVENT_NAME_BYTES, MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
-import { MAX_VALUE_BYTES } from '../../../base/limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { decodeAll, type Decoded } from '../../../base/codec/decoded.ts';
+import { oneOf } from '../../../base/codec/fields.ts';
+import { MAX_EVENT_NAME_BYTES, MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.ts';
+import { MAX_VALUE_BYTES } from '../../../base/limits.ts';
 
 /** A key-space event, and the channels on which it is published. */
 export interface Notification {

@@ -1,9 +1,9 @@
 /** One row of the table of hidden commands, and the decoders that several rows share. */
 
-import { textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Arguments } from '../model/command.js';
-import { RejectionError, type Answer } from './answers.js';
+import { textOfBytes, type ByteString } from '../../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Arguments } from '../model/command.ts';
+import { RejectionError, type Answer } from './answers.ts';
 
 /** The number of words as in `CommandSignature.arity`. `Args` exists only for the compiler. */
 interface Signature<Args> {

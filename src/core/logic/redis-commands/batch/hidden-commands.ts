@@ -3,11 +3,11 @@
  * unknown. A released row never changes, because programs and leaders of several releases meet.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { EVICTION_POLICIES } from '../../kv/model/eviction.js';
-import type { CollectionType } from '../../kv/redis/model/effect.js';
-import type { Phase } from '../../kv/redis/replacement.js';
-import type { Answer } from './answers.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { EVICTION_POLICIES } from '../../kv/model/eviction.ts';
+import type { CollectionType } from '../../kv/redis/model/effect.ts';
+import type { Phase } from '../../kv/redis/replacement.ts';
+import type { Answer } from './answers.ts';
 import {
   done,
   fieldsOf,
@@ -19,8 +19,8 @@ import {
   takes,
   text,
   write,
-} from './hidden-command.js';
-import { queueKeys } from './queue-keys.js';
+} from './hidden-command.ts';
+import { queueKeys } from './queue-keys.ts';
 
 type Bytes = ByteString;
 type Rest = (ByteString | number)[];

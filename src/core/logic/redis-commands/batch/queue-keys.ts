@@ -1,8 +1,8 @@
 /** What the leader reports about a key in which jobs can wait: a list, a sorted set or a stream. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { QueueType } from '../../kv/redis/directory/record.js';
-import { fieldsOf, flag, integer, listOf, text } from './hidden-command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { QueueType } from '../../kv/redis/directory/record.ts';
+import { fieldsOf, flag, integer, listOf, text } from './hidden-command.ts';
 
 export interface QueueKey {
   readonly key: ByteString;

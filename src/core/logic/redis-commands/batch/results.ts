@@ -6,12 +6,12 @@
  * to the protocol and not to the disk format.
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { oneOf } from '../../../base/codec/fields.js';
-import { saysWouldWrite } from '../../../base/error-texts.js';
-import type { Arguments, Wait } from '../model/command.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { oneOf } from '../../../base/codec/fields.ts';
+import { saysWouldWrite } from '../../../base/error-texts.ts';
+import type { Arguments, Wait } from '../model/command.ts';
 
 export type UnitResult = {
   /** The keys that scripts have read, if the unit has asked for them and they are not too many. */

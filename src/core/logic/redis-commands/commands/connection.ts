@@ -1,9 +1,9 @@
 /** The commands without data that a transaction or a script can contain. */
 
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.js';
-import { CommandError, wrongArity } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { NO_KEYS, readCommand, type Command, type Context } from '../model/command.ts';
+import { CommandError, wrongArity } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
 
 const PONG: Reply = { kind: 'status', text: 'PONG' };
 

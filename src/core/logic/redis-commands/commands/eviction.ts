@@ -1,12 +1,12 @@
 /** The command with which a gateway reads the eviction policies, for INFO and CONFIG GET. */
 
-import { EVICTION_POLICIES } from '../../kv/model/eviction.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { EVICTED_SETTING } from '../../kv/redis/eviction.js';
-import { HIDDEN } from '../batch/hidden-commands.js';
-import { hiddenCommand, type Context } from '../model/command.js';
-import type { Reply } from '../model/reply.js';
-import { currentValue, STORED_SETTINGS } from '../model/stored-settings.js';
+import { EVICTION_POLICIES } from '../../kv/model/eviction.ts';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.ts';
+import { EVICTED_SETTING } from '../../kv/redis/eviction.ts';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import { hiddenCommand, type Context } from '../model/command.ts';
+import type { Reply } from '../model/reply.ts';
+import { currentValue, STORED_SETTINGS } from '../model/stored-settings.ts';
 
 function eviction(context: Context): Reply {
   const policies = currentValue(STORED_SETTINGS.policies, context);

@@ -6,15 +6,15 @@
  * there before, so all gateways agree on which has served the longest.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { hiddenCommand, type Command, type Context } from '../model/command.js';
-import { DiscardError } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
-import { checkWriter, commonRights } from '../model/rights.js';
-import { hiddenKeys } from './pubsub.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.ts';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { hiddenCommand, type Command, type Context } from '../model/command.ts';
+import { DiscardError } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
+import { checkWriter, commonRights } from '../model/rights.ts';
+import { hiddenKeys } from './pubsub.ts';
 
 function logIn(args: ArgumentCursor, context: Context): Reply {
   const login = context.logIn(args.next(), args.next());

@@ -1,19 +1,19 @@
 /** The commands that set and report the TTLs of hash fields. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { ENDLESS, expiryOfTtl, type Lifetime } from '../../kv/model/expiry.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { integerFrom, optionOf } from '../model/arguments.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { ENDLESS, expiryOfTtl, type Lifetime } from '../../kv/model/expiry.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { integerFrom, optionOf } from '../model/arguments.ts';
 import {
   readCommand,
   writeCommand,
   type Command,
   type Context,
   type Ttl,
-} from '../model/command.js';
-import { asCString, CommandError, wrongArity } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
-import { notifyRemoval } from './common/events.js';
+} from '../model/command.ts';
+import { asCString, CommandError, wrongArity } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
+import { notifyRemoval } from './common/events.ts';
 import {
   fieldTtlOf,
   MILLISECONDS,
@@ -22,9 +22,9 @@ import {
   UNIX_MILLISECONDS,
   UNIX_SECONDS,
   type TimeFormat,
-} from './common/times.js';
-import { putField, valueOf } from './hashes.js';
-import { areMet, CONDITIONS } from './keys/expiry.js';
+} from './common/times.ts';
+import { putField, valueOf } from './hashes.ts';
+import { areMet, CONDITIONS } from './keys/expiry.ts';
 
 const NO_FIELD = -2;
 const NO_TTL = -1;

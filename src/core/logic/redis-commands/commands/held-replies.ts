@@ -3,11 +3,11 @@
  * name of a reply contains the random nonce of its session, which only the sender knows.
  */
 
-import { REPLIES_DATABASE } from '../../kv/model/format-constants.js';
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { hiddenCommand, type Command, type Context } from '../model/command.js';
-import type { Reply } from '../model/reply.js';
+import { REPLIES_DATABASE } from '../../kv/model/format-constants.ts';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { hiddenCommand, type Command, type Context } from '../model/command.ts';
+import type { Reply } from '../model/reply.ts';
 
 function fetch(args: ArgumentCursor, context: Context): Reply {
   const pieces = context.database(REPLIES_DATABASE).collection(args.next(), 'list');

@@ -4,14 +4,14 @@
  * hash maps `USER ID` to the time of the connection and the client's line.
  */
 
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { includesPrefixes, keyOfPrefixes, splitPrefixes } from '../../kv/model/prefixes.js';
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { hiddenCommand, type Command, type Context } from '../model/command.js';
-import { DiscardError } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
-import { hiddenKeys } from './pubsub.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.ts';
+import { includesPrefixes, keyOfPrefixes, splitPrefixes } from '../../kv/model/prefixes.ts';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { hiddenCommand, type Command, type Context } from '../model/command.ts';
+import { DiscardError } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
+import { hiddenKeys } from './pubsub.ts';
 
 /** The lines of one gateway. Its hash may have twice this size, with the fields and their overhead. */
 export const MAX_NAMED_CLIENT_BYTES = 8 * 1_024 * 1_024;

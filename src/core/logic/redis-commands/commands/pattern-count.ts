@@ -6,11 +6,11 @@
  * are not counted. They still get the message, because their gateway matches it again.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Hash, HashField } from '../../kv/redis/collections/collection.js';
-import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.js';
-import type { Context } from '../model/command.js';
-import { Glob } from '../model/glob.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Hash, HashField } from '../../kv/redis/collections/collection.ts';
+import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.ts';
+import type { Context } from '../model/command.ts';
+import { Glob } from '../model/glob.ts';
 
 const PUBLISHER_WORK = 512;
 const VISIT_WORK = 10;

@@ -4,12 +4,12 @@
  * under the key `KIND GATEWAY`, which maps names to counts.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { covers, coversAll, joinPrefixes } from '../../kv/model/prefixes.js';
-import type { Hash } from '../../kv/redis/collections/collection.js';
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_REDIS_KEY_BYTES, SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.ts';
+import { covers, coversAll, joinPrefixes } from '../../kv/model/prefixes.ts';
+import type { Hash } from '../../kv/redis/collections/collection.ts';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
 import {
   hiddenCommand,
   NO_KEYS,
@@ -17,13 +17,13 @@ import {
   writeCommand,
   type Command,
   type Context,
-} from '../model/command.js';
-import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.js';
-import { Glob } from '../model/glob.js';
-import { isFilteredTopic, namesKeyOutside } from '../model/notification-channels.js';
-import type { Reply } from '../model/reply.js';
-import { countPatternSubscribers } from './pattern-count.js';
-import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.js';
+} from '../model/command.ts';
+import { asCString, CommandError, DiscardError, syntaxError } from '../model/errors.ts';
+import { Glob } from '../model/glob.ts';
+import { isFilteredTopic, namesKeyOutside } from '../model/notification-channels.ts';
+import type { Reply } from '../model/reply.ts';
+import { countPatternSubscribers } from './pattern-count.ts';
+import { isSentinelChannel, isSentinelPattern } from './sentinel-channels.ts';
 
 const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];

@@ -3,9 +3,9 @@
  * only a gateway itself may publish on them, and every user may listen (G41).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Meter } from '../model/command.js';
-import { Glob } from '../model/glob.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Meter } from '../model/command.ts';
+import { Glob } from '../model/glob.ts';
 
 /** Each of these is reserved with `+` and with `-` before it. */
 const SIGNED_EVENTS = `

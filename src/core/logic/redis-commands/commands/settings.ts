@@ -1,20 +1,20 @@
 /** The commands behind CONFIG GET and CONFIG SET of the stored settings, and those of the expectations. */
 
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { hiddenCommand, type Command, type Context } from '../model/command.js';
-import { syntaxError } from '../model/errors.js';
-import { formatEventFlags, parseEventFlags } from '../model/notifications.js';
-import { OK, type Reply } from '../model/reply.js';
-import { checkAdmin, checkWriter } from '../model/rights.js';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { hiddenCommand, type Command, type Context } from '../model/command.ts';
+import { syntaxError } from '../model/errors.ts';
+import { formatEventFlags, parseEventFlags } from '../model/notifications.ts';
+import { OK, type Reply } from '../model/reply.ts';
+import { checkAdmin, checkWriter } from '../model/rights.ts';
 import {
   findStoredSetting,
   STORED_SETTINGS,
   type StoredSetting,
-} from '../model/stored-settings.js';
-import { checkAllKeys } from './statistics.js';
-import { coversAll } from '../../kv/model/prefixes.js';
-import { EXPECTATIONS, formatGatewayExpectation, isExpectationKey } from '../../kv/expectations.js';
+} from '../model/stored-settings.ts';
+import { checkAllKeys } from './statistics.ts';
+import { coversAll } from '../../kv/model/prefixes.ts';
+import { EXPECTATIONS, formatGatewayExpectation, isExpectationKey } from '../../kv/expectations.ts';
 
 const NOTIFY_SETTING = STORED_SETTINGS.eventFlags.key;
 

@@ -8,17 +8,17 @@
  * EVAL have a pool of their own, because some programs generate a new one for every call.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import { keyOfPrefixes } from '../../kv/model/prefixes.js';
-import type { Hash } from '../../kv/redis/collections/collection.js';
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { hiddenCommand, type Command, type Context } from '../model/command.js';
-import { DiscardError } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
-import { keptStateOf } from '../scripting/kept-state.js';
-import { sha1Hex } from '../scripting/sha1.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.ts';
+import { keyOfPrefixes } from '../../kv/model/prefixes.ts';
+import type { Hash } from '../../kv/redis/collections/collection.ts';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { hiddenCommand, type Command, type Context } from '../model/command.ts';
+import { DiscardError } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
+import { keptStateOf } from '../scripting/kept-state.ts';
+import { sha1Hex } from '../scripting/sha1.ts';
 
 const MiB = 1_024 * 1_024;
 export const MAX_SHARED_SCRIPT_BYTES = 4 * MiB;

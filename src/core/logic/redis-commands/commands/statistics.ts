@@ -1,21 +1,21 @@
 /** SLOWLOG, and the commands with which a gateway reads and resets the leader's counters. */
 
-import { HIDDEN } from '../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { integerFrom } from '../model/arguments.js';
+import { HIDDEN } from '../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { integerFrom } from '../model/arguments.ts';
 import {
   hiddenCommand,
   NO_KEYS,
   readCommand,
   type Command,
   type Context,
-} from '../model/command.js';
-import { asCString, CommandError } from '../model/errors.js';
-import { OK, type Reply } from '../model/reply.js';
-import { checkDatabase, checkWriter } from '../model/rights.js';
-import { currentValue, STORED_SETTINGS } from '../model/stored-settings.js';
-import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
-import { MAX_LOGGED_ARGUMENTS, shorten, type SlowCommand } from '../statistics/slow-log.js';
+} from '../model/command.ts';
+import { asCString, CommandError } from '../model/errors.ts';
+import { OK, type Reply } from '../model/reply.ts';
+import { checkDatabase, checkWriter } from '../model/rights.ts';
+import { currentValue, STORED_SETTINGS } from '../model/stored-settings.ts';
+import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.ts';
+import { MAX_LOGGED_ARGUMENTS, shorten, type SlowCommand } from '../statistics/slow-log.ts';
 
 /** A word that the gateway has shortened fits, with its note. */
 const MAX_WORD_BYTES = 160;

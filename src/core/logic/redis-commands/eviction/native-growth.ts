@@ -1,13 +1,13 @@
 /** Bounds what native writes add to the usage, without executing them. */
 
-import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
-import { utf8SizeBytes } from '../../../base/codec/utf8.js';
-import { ticketBytes } from '../../kv/locks.js';
-import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.js';
-import { valueSizeBytes, type Value } from '../../kv/model/value.js';
-import { keysOf, type Operation, type Statement } from '../../kv/operations/index.js';
-import { MAX_VALUE_BYTES } from '../../../base/limits.js';
-import { usageIn, type RedisOverlay } from '../execution/redis-overlay.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.ts';
+import { utf8SizeBytes } from '../../../base/codec/utf8.ts';
+import { ticketBytes } from '../../kv/locks.ts';
+import { KEY_OVERHEAD_BYTES } from '../../kv/model/format-constants.ts';
+import { valueSizeBytes, type Value } from '../../kv/model/value.ts';
+import { keysOf, type Operation, type Statement } from '../../kv/operations/index.ts';
+import { MAX_VALUE_BYTES } from '../../../base/limits.ts';
+import { usageIn, type RedisOverlay } from '../execution/redis-overlay.ts';
 
 /** A counter that is spelled as text has at most this many bytes. */
 const MAX_COUNTER_BYTES = 20;

@@ -7,8 +7,8 @@
  * the database, so a key keeps its age through MOVE and SWAPDB.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { hashKey } from '../../kv/table/key-hash.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { hashKey } from '../../kv/table/key-hash.ts';
 
 const MIN_SLOTS = 2 ** 14;
 const MAX_SLOTS = 2 ** 25;

@@ -6,17 +6,17 @@
  * only when the entries are applied, and the process's real memory much later.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { isVolatile, type SpaceUse } from '../../kv/model/eviction.js';
-import { isDue, NO_EXPIRY } from '../../kv/model/expiry.js';
-import type { Policies } from '../../kv/redis/eviction.js';
-import { countOf } from '../execution/overdue-keys.js';
-import type { RedisOverlay } from '../execution/redis-overlay.js';
-import type { Evictor } from '../execution/space-check.js';
-import type { UnitContext } from '../execution/unit-context.js';
-import type { Recency } from './recency.js';
-import { sourcesOf, Victims, type Source, type Victim } from './victims.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { isVolatile, type SpaceUse } from '../../kv/model/eviction.ts';
+import { isDue, NO_EXPIRY } from '../../kv/model/expiry.ts';
+import type { Policies } from '../../kv/redis/eviction.ts';
+import { countOf } from '../execution/overdue-keys.ts';
+import type { RedisOverlay } from '../execution/redis-overlay.ts';
+import type { Evictor } from '../execution/space-check.ts';
+import type { UnitContext } from '../execution/unit-context.ts';
+import type { Recency } from './recency.ts';
+import { sourcesOf, Victims, type Source, type Victim } from './victims.ts';
 
 /** How far the applied state may grow. A number is negative if the state exceeds that limit. */
 export type Headroom = SpaceUse;

@@ -3,19 +3,19 @@
  * keys. Only the databases that have a policy offer any, so the hidden ones never do (G36).
  */
 
-import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.ts';
 import {
   isVolatile,
   type EvictionPolicy,
   type SpaceUse,
   type KeyPool,
-} from '../../kv/model/eviction.js';
-import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.js';
-import type { Policies } from '../../kv/redis/eviction.js';
-import { isNative, type RedisOverlay } from '../execution/redis-overlay.js';
-import type { UnitContext } from '../execution/unit-context.js';
-import { sizesIn } from '../execution/key-memory.js';
-import type { Recency } from './recency.js';
+} from '../../kv/model/eviction.ts';
+import { NO_EXPIRY, timeLeftMs, type Expiry } from '../../kv/model/expiry.ts';
+import type { Policies } from '../../kv/redis/eviction.ts';
+import { isNative, type RedisOverlay } from '../execution/redis-overlay.ts';
+import type { UnitContext } from '../execution/unit-context.ts';
+import { sizesIn } from '../execution/key-memory.ts';
+import type { Recency } from './recency.ts';
 
 export interface Victim extends SpaceUse {
   readonly db: number;

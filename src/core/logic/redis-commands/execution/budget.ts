@@ -9,9 +9,9 @@
  * command alone, or a loop of commands would never use up its budget (G43).
  */
 
-import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.js';
-import type { Meter } from '../model/command.js';
-import { LimitError } from '../model/errors.js';
+import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.ts';
+import type { Meter } from '../model/command.ts';
+import { LimitError } from '../model/errors.ts';
 
 export interface BudgetLimits {
   /** What a unit may use without making progress. */

@@ -6,12 +6,12 @@
  * only abort an EXEC, which clients expect and retry.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { REPLACEMENT_DATABASE } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/model/effect.js';
-import { REDIS_CHANGE_RECORDS } from '../../../base/limits.js';
-import type { Watch } from '../batch/batch.js';
-import type { Meter } from '../model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { REPLACEMENT_DATABASE } from '../../kv/model/format-constants.ts';
+import type { Effect } from '../../kv/redis/model/effect.ts';
+import { REDIS_CHANGE_RECORDS } from '../../../base/limits.ts';
+import type { Watch } from '../batch/batch.ts';
+import type { Meter } from '../model/command.ts';
 
 /** The first hash of a record that stands for a whole database. That of a key is never negative. */
 const FLUSHED = -1;

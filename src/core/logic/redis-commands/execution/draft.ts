@@ -1,13 +1,13 @@
 /** The effects of one round: their encoding for the log, and the overlay that shows them. */
 
-import { assertRule } from '../../../base/assert.js';
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
-import type { Collection, Effect } from '../../kv/redis/model/effect.js';
-import { readEffect, sizeOfEffect, writeEffect } from '../../kv/redis/effect-codec.js';
-import { netEffects } from './net-effects.js';
-import { RedisOverlay, type State } from './redis-overlay.js';
+import { assertRule } from '../../../base/assert.ts';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.ts';
+import type { Collection, Effect } from '../../kv/redis/model/effect.ts';
+import { readEffect, sizeOfEffect, writeEffect } from '../../kv/redis/effect-codec.ts';
+import { netEffects } from './net-effects.ts';
+import { RedisOverlay, type State } from './redis-overlay.ts';
 
 /** A point to which a draft can return. */
 export interface DraftMark {

@@ -1,18 +1,18 @@
 /** What keys take in memory. That can grow while their size under the quota does not. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { EXPIRY_MEMORY_BYTES } from '../../kv/memory-use.js';
-import type { SpaceUse } from '../../kv/model/eviction.js';
-import { NO_EXPIRY } from '../../kv/model/expiry.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { PagedString, type StringValue } from '../../kv/model/paged-string.js';
-import { sizesOfKey } from '../../kv/redis/directory/key-sizes.js';
-import type { Effect } from '../../kv/redis/model/effect.js';
-import { valueOfBytes } from '../../kv/redis/native-keys.js';
-import type { RedisEntry } from '../../kv/redis/redis-data.js';
-import { MAX_SLOT_VALUE_BYTES, storedHeapBytesOf } from '../../kv/table/row-values.js';
-import { MAX_INLINE_KEY } from '../../kv/table/rows.js';
-import { isNative, usageIn, type RedisOverlay } from './redis-overlay.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { EXPIRY_MEMORY_BYTES } from '../../kv/memory-use.ts';
+import type { SpaceUse } from '../../kv/model/eviction.ts';
+import { NO_EXPIRY } from '../../kv/model/expiry.ts';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.ts';
+import { PagedString, type StringValue } from '../../kv/model/paged-string.ts';
+import { sizesOfKey } from '../../kv/redis/directory/key-sizes.ts';
+import type { Effect } from '../../kv/redis/model/effect.ts';
+import { valueOfBytes } from '../../kv/redis/native-keys.ts';
+import type { RedisEntry } from '../../kv/redis/redis-data.ts';
+import { MAX_SLOT_VALUE_BYTES, storedHeapBytesOf } from '../../kv/table/row-values.ts';
+import { MAX_INLINE_KEY } from '../../kv/table/rows.ts';
+import { isNative, usageIn, type RedisOverlay } from './redis-overlay.ts';
 
 export type MemoryKind = 'heapBytes' | 'memoryBytes';
 

@@ -5,24 +5,24 @@
  * Messages, events, drops and every effect that this file does not know stay as they are, in order.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { NO_EXPIRY } from '../../kv/model/expiry.js';
-import { REDIS_DATABASES } from '../../kv/model/format-constants.js';
-import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
-import { itemOf, NO_CONTENT } from '../../kv/redis/collections/leaf.js';
-import { fitsLeaf } from '../../kv/redis/collections/tree-nodes.js';
-import { sizeOfEffect } from '../../kv/redis/effect-codec.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { NO_EXPIRY } from '../../kv/model/expiry.ts';
+import { REDIS_DATABASES } from '../../kv/model/format-constants.ts';
+import { FLAT_HASH } from '../../kv/redis/collections/hash.ts';
+import { itemOf, NO_CONTENT } from '../../kv/redis/collections/leaf.ts';
+import { fitsLeaf } from '../../kv/redis/collections/tree-nodes.ts';
+import { sizeOfEffect } from '../../kv/redis/effect-codec.ts';
 import type {
   Edit,
   EditEffect,
   Effect,
   KeyEffect,
   RedisValue,
-} from '../../kv/redis/model/effect.js';
-import { isString, typeOfEdit } from '../../kv/redis/model/values.js';
-import { ENTRIES } from '../../kv/redis/stream/entry.js';
-import { takenCountOf } from '../space/footprint.js';
-import type { RedisOverlay } from './redis-overlay.js';
+} from '../../kv/redis/model/effect.ts';
+import { isString, typeOfEdit } from '../../kv/redis/model/values.ts';
+import { ENTRIES } from '../../kv/redis/stream/entry.ts';
+import { takenCountOf } from '../space/footprint.ts';
+import type { RedisOverlay } from './redis-overlay.ts';
 
 /** The edits that change nothing but the elements of their collection. */
 const PLAIN_EDITS: ReadonlySet<Edit['kind']> = new Set([

@@ -3,9 +3,9 @@
  * one attempt finds all of them, and its results are then thrown away (G14).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Expiry } from '../../kv/model/expiry.js';
-import { DiscardError } from '../model/errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Expiry } from '../../kv/model/expiry.ts';
+import { DiscardError } from '../model/errors.ts';
 
 export interface DatabaseKey {
   readonly db: number;

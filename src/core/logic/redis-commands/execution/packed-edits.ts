@@ -1,10 +1,10 @@
 /** Packs the fields or list elements of a large command into leaves, each of which is one edit. */
 
-import { FLAT_HASH } from '../../kv/redis/collections/hash.js';
-import { itemOf, MAX_SMALL_SIZE } from '../../kv/redis/collections/leaf.js';
-import { LeafPacker } from '../../kv/redis/collections/leaf-packer.js';
-import { LIST } from '../../kv/redis/collections/list.js';
-import type { Edit } from '../../kv/redis/model/effect.js';
+import { FLAT_HASH } from '../../kv/redis/collections/hash.ts';
+import { itemOf, MAX_SMALL_SIZE } from '../../kv/redis/collections/leaf.ts';
+import { LeafPacker } from '../../kv/redis/collections/leaf-packer.ts';
+import { LIST } from '../../kv/redis/collections/list.ts';
+import type { Edit } from '../../kv/redis/model/effect.ts';
 
 /** Whether there are many edits, which all put a field, or all append to a list of this size. */
 export function arePackable(edits: readonly Edit[], sizeOf: () => number): boolean {

@@ -5,17 +5,17 @@
  * clock is read once for each command of a client, and not for those that a script calls.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit } from '../batch/batch.js';
-import type { UnitResult } from '../batch/results.js';
-import { findCommand } from '../commands/table.js';
-import type { Arguments, Command } from '../model/command.js';
-import type { Rights } from '../model/rights.js';
-import { fullNameOf } from '../model/signature.js';
-import { excerptOfScript } from '../scripting/commands.js';
-import type { CommandCount } from '../statistics/command-counts.js';
-import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.js';
-import { MAX_LOGGED_ARGUMENTS, shortenCommand } from '../statistics/slow-log.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit } from '../batch/batch.ts';
+import type { UnitResult } from '../batch/results.ts';
+import { findCommand } from '../commands/table.ts';
+import type { Arguments, Command } from '../model/command.ts';
+import type { Rights } from '../model/rights.ts';
+import { fullNameOf } from '../model/signature.ts';
+import { excerptOfScript } from '../scripting/commands.ts';
+import type { CommandCount } from '../statistics/command-counts.ts';
+import { statisticsOf, type NodeStatistics } from '../statistics/node-statistics.ts';
+import { MAX_LOGGED_ARGUMENTS, shortenCommand } from '../statistics/slow-log.ts';
 
 export interface Discard {
   readonly command: string;

@@ -6,33 +6,33 @@
  * The state must not change while an overlay is in use.
  */
 
-import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.js';
-import type { KvApplication } from '../../kv/kv-application.js';
-import type { KeyPool } from '../../kv/model/eviction.js';
-import { ENDLESS, isDue, NO_EXPIRY, type Expiry, type Lifetime } from '../../kv/model/expiry.js';
+import { bytesOfText, textOfBytes, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { KvApplication } from '../../kv/kv-application.ts';
+import type { KeyPool } from '../../kv/model/eviction.ts';
+import { ENDLESS, isDue, NO_EXPIRY, type Expiry, type Lifetime } from '../../kv/model/expiry.ts';
 import {
   KEY_OVERHEAD_BYTES,
   REDIS_DATABASES,
   REPLACEMENT_DATABASE,
   SETTINGS_DATABASE,
   SUBSCRIPTIONS_DATABASE,
-} from '../../kv/model/format-constants.js';
-import { parseU64 } from '../../kv/model/value.js';
-import type { Hash, Page } from '../../kv/redis/collections/collection.js';
-import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.js';
-import type { QueuePage } from '../../kv/redis/directory/key-directory.js';
-import { copiedBytesOf } from '../../kv/redis/directory/record.js';
-import { EditRuns } from '../../kv/redis/edit-runs.js';
-import { isFlushNote } from '../../kv/redis/flush-note.js';
+} from '../../kv/model/format-constants.ts';
+import { parseU64 } from '../../kv/model/value.ts';
+import type { Hash, Page } from '../../kv/redis/collections/collection.ts';
+import { DeferredSortedSet } from '../../kv/redis/collections/deferred-sorted-set.ts';
+import type { QueuePage } from '../../kv/redis/directory/key-directory.ts';
+import { copiedBytesOf } from '../../kv/redis/directory/record.ts';
+import { EditRuns } from '../../kv/redis/edit-runs.ts';
+import { isFlushNote } from '../../kv/redis/flush-note.ts';
 import type {
   Collection,
   Edit,
   Effect,
   KeyEffect,
   RedisValue,
-} from '../../kv/redis/model/effect.js';
-import { fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.js';
-import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.js';
+} from '../../kv/redis/model/effect.ts';
+import { fitsNativeValue, nativeKeyOf } from '../../kv/redis/native-keys.ts';
+import type { RedisDatabase, RedisEntry } from '../../kv/redis/redis-data.ts';
 import {
   applyEdit,
   applyEdits,
@@ -44,12 +44,12 @@ import {
   patched,
   typeOfEdit,
   usageOf,
-} from '../../kv/redis/model/values.js';
-import { MAX_KEY_BYTES } from '../../../base/limits.js';
-import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.js';
-import { isLibraryKey } from '../../kv/redis/libraries.js';
-import { currentValue, STORED_SETTINGS } from '../model/stored-settings.js';
-import { cursorOfRow, GENERATION_SETTING, rowOfCursor } from './row-cursors.js';
+} from '../../kv/redis/model/values.ts';
+import { MAX_KEY_BYTES } from '../../../base/limits.ts';
+import { MAX_UNPAGED_BYTES, type StringValue } from '../../kv/model/paged-string.ts';
+import { isLibraryKey } from '../../kv/redis/libraries.ts';
+import { currentValue, STORED_SETTINGS } from '../model/stored-settings.ts';
+import { cursorOfRow, GENERATION_SETTING, rowOfCursor } from './row-cursors.ts';
 
 /** The part of the state that commands read. */
 export type State = Pick<

@@ -4,7 +4,7 @@
  * starts the rows again, so a scan may repeat keys, but misses none (G4).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 /** The leader counts the exchanges of the whole table in this setting. */
 export const GENERATION_SETTING = 'table generation';

@@ -1,4 +1,4 @@
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 /** With more, the gateway invalidates all keys, which is cheaper than storing them with the reply. */
 const MAX_KEYS = 1_024;

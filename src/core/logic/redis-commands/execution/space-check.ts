@@ -1,21 +1,21 @@
 /** Checks the effects of a unit against the quota, the memory and the disk (G12). */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
-import type { SpaceUse } from '../../kv/model/eviction.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Effect } from '../../kv/redis/model/effect.js';
-import { belongsToReplacement } from '../../kv/redis/replacement.js';
-import type { UnitResult } from '../batch/results.js';
-import { DiscardError } from '../model/errors.js';
-import type { KeyFacts } from '../space/footprint.js';
-import { memoryGrowthOf, type MemoryKind } from './key-memory.js';
-import type { WorkerReserve } from '../space/reserve.js';
-import { creditOf } from '../space/takes.js';
-import type { Draft, DraftMark } from './draft.js';
-import { RedisOverlay } from './redis-overlay.js';
-import { Postponed, type Scope, type UnitContext } from './unit-context.js';
-import { collectionOfContent, isCollection, smallFormatOf } from '../../kv/redis/model/values.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.ts';
+import type { SpaceUse } from '../../kv/model/eviction.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.ts';
+import type { Effect } from '../../kv/redis/model/effect.ts';
+import { belongsToReplacement } from '../../kv/redis/replacement.ts';
+import type { UnitResult } from '../batch/results.ts';
+import { DiscardError } from '../model/errors.ts';
+import type { KeyFacts } from '../space/footprint.ts';
+import { memoryGrowthOf, type MemoryKind } from './key-memory.ts';
+import type { WorkerReserve } from '../space/reserve.ts';
+import { creditOf } from '../space/takes.ts';
+import type { Draft, DraftMark } from './draft.ts';
+import { RedisOverlay } from './redis-overlay.ts';
+import { Postponed, type Scope, type UnitContext } from './unit-context.ts';
+import { collectionOfContent, isCollection, smallFormatOf } from '../../kv/redis/model/values.ts';
 
 /** Frees space in the databases that have an eviction policy. One instance serves one round. */
 export interface Evictor {

@@ -1,6 +1,6 @@
 /** A compiled library of functions. */
 
-import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
 import {
   call,
   compile,
@@ -9,22 +9,22 @@ import {
   NATIVE_SITE,
   withJournal,
   type Meter,
-} from '../../lua/index.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import type { Context } from '../model/command.js';
-import { asCString, CommandError, replyOfError } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
-import { keptStateOf } from '../scripting/kept-state.js';
-import { runLua, sharedSandbox } from '../scripting/run.js';
+} from '../../lua/index.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import type { Context } from '../model/command.ts';
+import { asCString, CommandError, replyOfError } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
+import { keptStateOf } from '../scripting/kept-state.ts';
+import { runLua, sharedSandbox } from '../scripting/run.ts';
 import {
   CompilationMeter,
   MAX_SHEBANG_BYTES,
   reasonOfFailure,
   wordsOf,
-} from '../scripting/script.js';
-import { messageOf } from '../scripting/to-reply.js';
-import type { TopLevel } from '../scripting/variables.js';
-import { INVALID_NAME, register, VALID_NAME, type Declaration } from './registration.js';
+} from '../scripting/script.ts';
+import { messageOf } from '../scripting/to-reply.ts';
+import type { TopLevel } from '../scripting/variables.ts';
+import { INVALID_NAME, register, VALID_NAME, type Declaration } from './registration.ts';
 
 const NO_GLOBALS = { KEYS: undefined, ARGV: undefined };
 

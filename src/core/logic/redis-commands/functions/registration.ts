@@ -1,6 +1,6 @@
 /** Runs the top level of a library, which can only register functions. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 import {
   callAmong,
   LuaFunction,
@@ -10,9 +10,9 @@ import {
   toText,
   type Meter,
   type Value,
-} from '../../lua/index.js';
-import { COMMON_MEMBERS, fail } from '../scripting/redis-library.js';
-import { FLAGS } from '../scripting/script.js';
+} from '../../lua/index.ts';
+import { COMMON_MEMBERS, fail } from '../scripting/redis-library.ts';
+import { FLAGS } from '../scripting/script.ts';
 
 export interface Declaration {
   readonly name: ByteString;

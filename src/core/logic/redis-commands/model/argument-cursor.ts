@@ -1,6 +1,6 @@
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { integerOf, optionOf } from './arguments.js';
-import { syntaxError } from './errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { integerOf, optionOf } from './arguments.ts';
+import { syntaxError } from './errors.ts';
 
 /**
  * Reads a command's arguments from left to right, beginning after its name. A missing argument is a

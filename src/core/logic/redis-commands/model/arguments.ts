@@ -1,8 +1,8 @@
 /** Parses the integers and options among a command's arguments as Redis does. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { parseI64 } from '../../kv/model/signed.js';
-import { CommandError, NOT_AN_INTEGER } from './errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { parseI64 } from '../../kv/model/signed.ts';
+import { CommandError, NOT_AN_INTEGER } from './errors.ts';
 
 const MINUS = 0x2d;
 const DIGIT_0 = 0x30;

@@ -1,6 +1,6 @@
 /** The slots into which Redis Cluster divides the keys. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 export const REDIS_CLUSTER_SLOTS = 16_384;
 

@@ -1,10 +1,10 @@
 /** Reads and prints the doubles of Redis, such as scores. Reading follows C's `strtod`. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { parseSmallInteger } from './arguments.js';
-import { decimalOf } from './double-digits.js';
-import { asCString, CommandError } from './errors.js';
-import type { Reply } from './reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { parseSmallInteger } from './arguments.ts';
+import { decimalOf } from './double-digits.ts';
+import { asCString, CommandError } from './errors.ts';
+import type { Reply } from './reply.ts';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 /** Printing a score takes much longer than writing any other item of a reply. */

@@ -1,7 +1,7 @@
 /** The errors of commands. An error that Redis 7 also has uses the text of Redis. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { errorReply, type ErrorReply } from './reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { errorReply, type ErrorReply } from './reply.ts';
 
 /** A command fails with this reply. The rest of its EXEC or script goes on, as in Redis. */
 export class CommandError extends Error {

@@ -6,9 +6,9 @@
  * at most (pattern length × subject length) steps. A regular expression could take exponential time.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_KEY_BYTES } from '../../../base/limits.js';
-import type { Meter } from './command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_KEY_BYTES } from '../../../base/limits.ts';
+import type { Meter } from './command.ts';
 
 const STAR = 0x2a;
 const DASH = 0x2d;

@@ -1,9 +1,9 @@
 /** The channels of key-space notifications, and the subscriptions that may receive them. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.js';
-import { covers, type Prefixes } from '../../kv/model/prefixes.js';
-import { Glob } from './glob.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_REDIS_KEY_BYTES } from '../../kv/model/format-constants.ts';
+import { covers, type Prefixes } from '../../kv/model/prefixes.ts';
+import { Glob } from './glob.ts';
 
 /** Both kinds of channel begin with this. */
 const CHANNEL_START = '__key';

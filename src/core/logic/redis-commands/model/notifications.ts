@@ -1,6 +1,6 @@
 /** The classes of key-space notifications, and the setting that selects them. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 export const EVENT_CLASSES = {
   generic: 1 << 0,

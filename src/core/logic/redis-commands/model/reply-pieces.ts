@@ -1,8 +1,8 @@
 /** Encodes a large reply piece by piece, so that no copy of the whole is ever held. */
 
-import { writeByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import type { LazyReply, ProtocolVersion, Reply } from './reply.js';
-import { headerOf, ReplyWriter } from './reply-writer.js';
+import { writeByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { LazyReply, ProtocolVersion, Reply } from './reply.ts';
+import { headerOf, ReplyWriter } from './reply-writer.ts';
 
 type Piece = ByteString | Uint8Array;
 

@@ -1,7 +1,7 @@
 /** Encodes replies as RESP2 or RESP3, and collects them so that one write can carry many. */
 
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import type { Aggregate, ProtocolVersion, Reply } from './reply.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { Aggregate, ProtocolVersion, Reply } from './reply.ts';
 
 export type { ProtocolVersion };
 

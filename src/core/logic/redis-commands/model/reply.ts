@@ -1,6 +1,6 @@
 /** The reply to a Redis command, in a form that can be written as RESP2 and as RESP3. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 /**
  * A string is a bulk string, a number or bigint is an integer, and null is the null bulk string

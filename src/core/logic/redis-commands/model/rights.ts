@@ -1,14 +1,14 @@
 /** What the user of a command may do. Scripts compute their keys, so each access is checked (G12). */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 import {
   ALL_NAMES,
   commonPrefixes,
   covers,
   coversAll,
   type Prefixes,
-} from '../../kv/model/prefixes.js';
-import { DiscardError } from './errors.js';
+} from '../../kv/model/prefixes.ts';
+import { DiscardError } from './errors.ts';
 
 export interface Rights {
   readonly mayWrite: boolean;

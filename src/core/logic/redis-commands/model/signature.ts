@@ -1,7 +1,7 @@
 /** The checks that Redis makes before it runs or queues a command. */
 
-import type { Arguments, CommandSignature } from './command.js';
-import { asCString, wrongArity } from './errors.js';
+import type { Arguments, CommandSignature } from './command.ts';
+import { asCString, wrongArity } from './errors.ts';
 
 /** Redis quotes at most about this many bytes of an unknown command's arguments. */
 const QUOTED_BYTES = 128;

@@ -1,10 +1,10 @@
 /** The settings of CONFIG that the cluster stores, so that they apply at every gateway and last. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { EVICTION_POLICIES, isEvictionPolicy } from '../../kv/model/eviction.js';
-import { parseI64 } from '../../kv/model/signed.js';
-import { parsePolicies, POLICIES_SETTING } from '../../kv/redis/eviction.js';
-import { activeEventFlags, parseEventFlags } from './notifications.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { EVICTION_POLICIES, isEvictionPolicy } from '../../kv/model/eviction.ts';
+import { parseI64 } from '../../kv/model/signed.ts';
+import { parsePolicies, POLICIES_SETTING } from '../../kv/redis/eviction.ts';
+import { activeEventFlags, parseEventFlags } from './notifications.ts';
 
 interface Declaration<Value> {
   /** The name in CONFIG. */

@@ -1,15 +1,15 @@
 /** EVAL, EVALSHA and their read-only forms. SCRIPT belongs to the gateway, which keeps the bodies. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { LuaTable } from '../../lua/index.js';
-import type { ArgumentCursor } from '../model/argument-cursor.js';
-import { countedKeys, type Command, type Context } from '../model/command.js';
-import { CommandError, MissingScript } from '../model/errors.js';
-import type { Reply } from '../model/reply.js';
-import { keyCountOf, runLua, WRITES_IN_READ } from './run.js';
-import { compileScript, type Script } from './script.js';
-import { cachePerNode } from './compiled-scripts.js';
-import { SHA1_LENGTH, sha1Hex } from './sha1.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { LuaTable } from '../../lua/index.ts';
+import type { ArgumentCursor } from '../model/argument-cursor.ts';
+import { countedKeys, type Command, type Context } from '../model/command.ts';
+import { CommandError, MissingScript } from '../model/errors.ts';
+import type { Reply } from '../model/reply.ts';
+import { keyCountOf, runLua, WRITES_IN_READ } from './run.ts';
+import { compileScript, type Script } from './script.ts';
+import { cachePerNode } from './compiled-scripts.ts';
+import { SHA1_LENGTH, sha1Hex } from './sha1.ts';
 
 export const SCRIPT_COMMANDS: readonly Command[] = [
   scriptCommand('eval', 'evalsha', 'body', 'script'),

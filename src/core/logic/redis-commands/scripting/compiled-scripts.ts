@@ -3,9 +3,9 @@
  * gateway keeps the body of a script, and the state has the code of a library.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../base/limits.js';
-import { evictUnused, type Evictable } from './second-chance.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_COMPILED_SCRIPT_BYTES, MAX_COMPILED_SCRIPTS } from '../../../base/limits.ts';
+import { evictUnused, type Evictable } from './second-chance.ts';
 
 interface Sized {
   readonly sizeBytes: number;

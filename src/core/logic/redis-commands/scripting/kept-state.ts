@@ -6,14 +6,14 @@
  * its writes for done (G63). Every change since the last `commit` can therefore be undone.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_NODE_VARIABLE_BYTES } from '../../../base/limits.js';
-import { keyOfPrefixes } from '../../kv/model/prefixes.js';
-import { headOfOwner } from '../../kv/redis/libraries.js';
-import type { RunState, Undo } from '../../lua/index.js';
-import type { Rights } from '../model/rights.js';
-import { Turns, type Place, type Turn } from './turns.js';
-import { Variables } from './variables.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_NODE_VARIABLE_BYTES } from '../../../base/limits.ts';
+import { keyOfPrefixes } from '../../kv/model/prefixes.ts';
+import { headOfOwner } from '../../kv/redis/libraries.ts';
+import type { RunState, Undo } from '../../lua/index.ts';
+import type { Rights } from '../model/rights.ts';
+import { Turns, type Place, type Turn } from './turns.ts';
+import { Variables } from './variables.ts';
 
 /** As in Redis, scripts and functions share `math.random`, but each has its own `cjson`. */
 export type Engine = 'scripts' | 'functions';

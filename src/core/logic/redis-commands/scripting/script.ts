@@ -1,12 +1,12 @@
 /** Turns the body of a script into something that can run: its shebang line and its Lua code. */
 
-import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_COMPILED_SCRIPT_BYTES, MAX_SCRIPT_COMPILATION_WORK } from '../../../base/limits.js';
-import { compile, textOf, type LuaFunction, type Outcome } from '../../lua/index.js';
-import type { Meter } from '../model/command.js';
-import { asCString, CommandError, replyOfError } from '../model/errors.js';
-import type { ErrorReply } from '../model/reply.js';
-import { shorten } from '../statistics/slow-log.js';
+import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_COMPILED_SCRIPT_BYTES, MAX_SCRIPT_COMPILATION_WORK } from '../../../base/limits.ts';
+import { compile, textOf, type LuaFunction, type Outcome } from '../../lua/index.ts';
+import type { Meter } from '../model/command.ts';
+import { asCString, CommandError, replyOfError } from '../model/errors.ts';
+import type { ErrorReply } from '../model/reply.ts';
+import { shorten } from '../statistics/slow-log.ts';
 
 export interface Script {
   readonly code: LuaFunction;

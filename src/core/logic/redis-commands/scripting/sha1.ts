@@ -1,7 +1,7 @@
 /** SHA-1 (FIPS 180-4), which names scripts. This module is pure, so it cannot use `node:crypto`. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Meter } from '../model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Meter } from '../model/command.ts';
 
 export const SHA1_LENGTH = 40;
 

@@ -1,11 +1,11 @@
 /** Converts the reply to a command into the value that `redis.call` returns. */
 
-import { readByteString } from '../../../base/codec/byte-string.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { LuaTable, toNumber, type Value } from '../../lua/index.js';
-import type { Context } from '../model/command.js';
-import type { Aggregate, Reply } from '../model/reply.js';
-import type { Variables } from './variables.js';
+import { readByteString } from '../../../base/codec/byte-string.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { LuaTable, toNumber, type Value } from '../../lua/index.ts';
+import type { Context } from '../model/command.ts';
+import type { Aggregate, Reply } from '../model/reply.ts';
+import type { Variables } from './variables.ts';
 
 /** `context.protocol` is the one that the script has chosen with `redis.setresp`. */
 export function valueOfReply(reply: Reply, context: Context, variables?: Variables): Value {

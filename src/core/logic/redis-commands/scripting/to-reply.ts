@@ -1,7 +1,7 @@
 /** Converts what a script returns or raises into the reply to EVAL. Metatables are ignored. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_SCRIPT_REPLY_DEPTH } from '../../../base/limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_SCRIPT_REPLY_DEPTH } from '../../../base/limits.ts';
 import {
   beforeZero,
   fieldOf,
@@ -11,10 +11,10 @@ import {
   toText,
   type LuaError,
   type Value,
-} from '../../lua/index.js';
-import type { Context } from '../model/command.js';
-import { doubleReply, SCORE_WORK } from '../model/double.js';
-import { errorReply, type ErrorReply, type Reply } from '../model/reply.js';
+} from '../../lua/index.ts';
+import type { Context } from '../model/command.ts';
+import { doubleReply, SCORE_WORK } from '../model/double.ts';
+import { errorReply, type ErrorReply, type Reply } from '../model/reply.ts';
 
 const ERR = fieldOf('err');
 const OK = fieldOf('ok');

@@ -8,7 +8,7 @@
  * could otherwise starve it. Calls that change no variables never wait for each other.
  */
 
-import type { Undo } from '../../lua/index.js';
+import type { Undo } from '../../lua/index.ts';
 
 /** The point of the log at which a batch runs. */
 export interface Place {

@@ -1,8 +1,8 @@
 /** The variables of one library for one user, which last from call to call. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_LIBRARY_VARIABLE_BYTES } from '../../../base/limits.js';
-import { Addresses, detached, retainedBytes, type LuaFunction } from '../../lua/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_LIBRARY_VARIABLE_BYTES } from '../../../base/limits.ts';
+import { Addresses, detached, retainedBytes, type LuaFunction } from '../../lua/index.ts';
 
 /** Calls may allocate this much, or half of the last result, before the variables are measured again. */
 const MIN_UNMEASURED_BYTES = 16 * 1_024;

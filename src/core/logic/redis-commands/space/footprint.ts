@@ -1,9 +1,9 @@
 /** Tells from the effects of a unit what it does to job queues, whichever library sent it. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { NO_EXPIRY, type Expiry } from '../../kv/model/expiry.js';
-import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.js';
-import type { Collection, Edit, Effect } from '../../kv/redis/model/effect.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { NO_EXPIRY, type Expiry } from '../../kv/model/expiry.ts';
+import { SUBSCRIPTIONS_DATABASE } from '../../kv/model/format-constants.ts';
+import type { Collection, Edit, Effect } from '../../kv/redis/model/effect.ts';
 
 /** What the classification needs to know about a key. */
 export interface KeyFacts {

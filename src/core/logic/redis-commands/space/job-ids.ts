@@ -3,7 +3,7 @@
  * repeats them, which tells it from another client's write, even on a new connection.
  */
 
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
 
 const JOB_ID =
   /(?<![\da-f])(?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{24,40})(?![\da-f])/g;

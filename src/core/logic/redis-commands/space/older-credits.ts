@@ -6,7 +6,7 @@
  * a queue that has many there, so a busy queue mostly displaces its own.
  */
 
-import { hashKey } from '../../kv/table/key-hash.js';
+import { hashKey } from '../../kv/table/key-hash.ts';
 
 export interface OlderCredit {
   /** A hash of the key from which the element was taken. */

@@ -9,21 +9,21 @@
  * lets an element be taken that is larger than the reserve (G26).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Effect } from '../../kv/redis/model/effect.js';
-import { RESERVE_CREDIT_BYTES } from '../../../base/limits.js';
-import type { Meter } from '../model/command.js';
-import { DiscardError } from '../model/errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Effect } from '../../kv/redis/model/effect.ts';
+import { RESERVE_CREDIT_BYTES } from '../../../base/limits.ts';
+import type { Meter } from '../model/command.ts';
+import { DiscardError } from '../model/errors.ts';
 import {
   footprintOf,
   isHousekeeping,
   stringsOf,
   type Footprint,
   type KeyFacts,
-} from './footprint.js';
-import { jobIdsOf } from './job-ids.js';
-import { creditOf, handsOut, takeOf, type Take } from './takes.js';
-import type { NamedWrite } from './older-credits.js';
+} from './footprint.ts';
+import { jobIdsOf } from './job-ids.ts';
+import { creditOf, handsOut, takeOf, type Take } from './takes.ts';
+import type { NamedWrite } from './older-credits.ts';
 
 /** What the writes without a proven claim have added to the reserve. It outlives a round. */
 export interface Spent {

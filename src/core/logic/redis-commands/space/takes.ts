@@ -8,10 +8,10 @@
  * takes displace it, the credit of its ids moves to `OlderCredits`.
  */
 
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { RESERVE_CREDIT_MS, RESERVE_CREDIT_BYTES } from '../../../base/limits.js';
-import { idCandidatesIn, jobIdsOf, SEARCHED_BYTES } from './job-ids.js';
-import { OlderCredits, type NamedWrite } from './older-credits.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { RESERVE_CREDIT_MS, RESERVE_CREDIT_BYTES } from '../../../base/limits.ts';
+import { idCandidatesIn, jobIdsOf, SEARCHED_BYTES } from './job-ids.ts';
+import { OlderCredits, type NamedWrite } from './older-credits.ts';
 
 export interface Take {
   readonly ids: ReadonlySet<string>;

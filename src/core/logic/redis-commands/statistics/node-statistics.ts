@@ -1,7 +1,7 @@
 /** What one node has counted since it started. None of it is replicated, or affects the state. */
 
-import { CommandCounts } from './command-counts.js';
-import { SlowLog } from './slow-log.js';
+import { CommandCounts } from './command-counts.ts';
+import { SlowLog } from './slow-log.ts';
 
 export class NodeStatistics {
   readonly commands = new CommandCounts();

@@ -1,9 +1,9 @@
 /** The slow commands that this node has executed as the leader. They are kept only in its memory. */
 
-import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments } from '../model/command.js';
-import type { Rights } from '../model/rights.js';
-import { coversAll, includesPrefixes } from '../../kv/model/prefixes.js';
+import { arrayOfBytes, readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { Arguments } from '../model/command.ts';
+import type { Rights } from '../model/rights.ts';
+import { coversAll, includesPrefixes } from '../../kv/model/prefixes.ts';
 
 /** An entry takes up to 6 KiB, so the log has this limit whatever the setting says. */
 const MAX_ENTRIES = 4_096;

@@ -1,7 +1,7 @@
 /** The wording of a diagnosis, and of the parts that many sentences about a cluster share. */
 
-import type { SnapshotStep } from '../status/cluster-overview.js';
-import type { Diagnosis } from './diagnosis.js';
+import type { SnapshotStep } from '../status/cluster-overview.ts';
+import type { Diagnosis } from './diagnosis.ts';
 
 export function describeDiagnosis(diagnosis: Diagnosis): string {
   switch (diagnosis.kind) {

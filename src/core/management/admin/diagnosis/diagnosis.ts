@@ -23,7 +23,7 @@ import {
   quorumSize,
   type ClusterOverview,
   type NodeOverview,
-} from '../status/cluster-overview.js';
+} from '../status/cluster-overview.ts';
 
 export type Diagnosis =
   | { readonly kind: 'leads'; readonly pid: number; readonly n: number | undefined }

@@ -1,9 +1,9 @@
 /** Lists the nodes that have died, grouped by cause, with remedies. */
 
-import type { Advice } from '../../../base/advice/index.js';
-import type { ManagedCluster, NodeFailure } from '../nodes/managed-cluster.js';
-import { nodesThatAre } from '../nodes/node-contact.js';
-import { nodeList } from './describe-diagnosis.js';
+import type { Advice } from '../../../base/advice/index.ts';
+import type { ManagedCluster, NodeFailure } from '../nodes/managed-cluster.ts';
+import { nodesThatAre } from '../nodes/node-contact.ts';
+import { nodeList } from './describe-diagnosis.ts';
 
 export interface DeadNode {
   readonly pid: number;

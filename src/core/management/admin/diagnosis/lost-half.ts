@@ -1,9 +1,9 @@
 /** Finds out whether `member abandon` would help a cluster that is stuck. This module is pure. */
 
-import { ABANDON_SILENCE_MS } from '../../../base/limits.js';
-import { meetsEveryQuorum } from '../../../base/membership.js';
-import { quorumSizeOf } from '../nodes/current-members.js';
-import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
+import { ABANDON_SILENCE_MS } from '../../../base/limits.ts';
+import { meetsEveryQuorum } from '../../../base/membership.ts';
+import { quorumSizeOf } from '../nodes/current-members.ts';
+import type { ClusterStatus, NodeView } from '../status/cluster-status.ts';
 
 export interface LostHalf {
   readonly lost: readonly number[];

@@ -5,8 +5,8 @@ import {
   parseBallot,
   ZERO_BALLOT,
   type AcceptedLength,
-} from '../../../logic/omnipaxos/model/ballot.js';
-import type { NodeView } from '../status/cluster-status.js';
+} from '../../../logic/omnipaxos/model/ballot.ts';
+import type { NodeView } from '../status/cluster-status.ts';
 
 export interface LogPosition extends AcceptedLength {
   readonly decidedIdx: number;

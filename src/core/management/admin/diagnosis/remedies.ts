@@ -7,8 +7,8 @@
  * subsets is needed. The result is the minimum over all nodes.
  */
 
-import { quorumSize, type ClusterOverview, type NodeOverview } from '../status/cluster-overview.js';
-import { isStalled } from '../status/symptoms.js';
+import { quorumSize, type ClusterOverview, type NodeOverview } from '../status/cluster-overview.ts';
+import { isStalled } from '../status/symptoms.ts';
 
 export type Remedy =
   | { readonly kind: 'recover' | 'resume'; readonly pid: number }

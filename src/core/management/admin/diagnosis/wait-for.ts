@@ -3,22 +3,22 @@
  * what is still missing.
  */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import { askUntil, servingLeader } from '../nodes/node-contact.js';
-import { membersInForce, quorumSizeOf } from '../nodes/current-members.js';
-import type { Membership } from '../../../base/membership.js';
-import { overviewOf } from '../status/cluster-overview.js';
-import { describeAnswers } from '../status/cluster-status.js';
-import { diagnose } from './diagnosis.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import { nowMs } from '../../../io/platform/node/real-time.ts';
+import { askUntil, servingLeader } from '../nodes/node-contact.ts';
+import { membersInForce, quorumSizeOf } from '../nodes/current-members.ts';
+import type { Membership } from '../../../base/membership.ts';
+import { overviewOf } from '../status/cluster-overview.ts';
+import { describeAnswers } from '../status/cluster-status.ts';
+import { diagnose } from './diagnosis.ts';
 import {
   notHere,
   type ManagedCluster,
   type NodeAnswer,
   type OnStep,
-} from '../nodes/managed-cluster.js';
-import { waitNotice } from '../nodes/wait-notice.js';
+} from '../nodes/managed-cluster.ts';
+import { waitNotice } from '../nodes/wait-notice.ts';
 
 export type WaitCondition =
   | { readonly kind: 'leader' }

@@ -3,7 +3,7 @@
  * This module is pure.
  */
 
-import { formatBallot, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+import { formatBallot, type Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
 import {
   candidatesOf,
   claimantOf,
@@ -12,10 +12,10 @@ import {
   quorumSize,
   type ClusterOverview,
   type NodeOverview,
-} from '../status/cluster-overview.js';
-import type { NodeState } from '../nodes/managed-cluster.js';
-import { isStalled } from '../status/symptoms.js';
-import { linkNames } from './diagnosis.js';
+} from '../status/cluster-overview.ts';
+import type { NodeState } from '../nodes/managed-cluster.ts';
+import { isStalled } from '../status/symptoms.ts';
+import { linkNames } from './diagnosis.ts';
 
 /** A ballot in the form that `why --json` prints. */
 interface ShownBallot {

@@ -6,11 +6,11 @@
  * user does not need to act.
  */
 
-import { candidatesOf, quorumSize, type ClusterOverview } from '../status/cluster-overview.js';
-import { isStalled } from '../status/symptoms.js';
-import { smallestRemedies, type SmallestRemedies } from './remedies.js';
-import { cutLinks, diagnose } from './diagnosis.js';
-import { peersOf, type PeerAnswer } from './why-leader.js';
+import { candidatesOf, quorumSize, type ClusterOverview } from '../status/cluster-overview.ts';
+import { isStalled } from '../status/symptoms.ts';
+import { smallestRemedies, type SmallestRemedies } from './remedies.ts';
+import { cutLinks, diagnose } from './diagnosis.ts';
+import { peersOf, type PeerAnswer } from './why-leader.ts';
 
 export type StuckExplanation =
   | { readonly kind: 'moves'; readonly leader: number }

@@ -7,19 +7,19 @@
  * change comes from the old leader's state in both overviews, and is never guessed.
  */
 
-import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { LinkFault } from '../../../logic/wire/link-fault.js';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { LinkFault } from '../../../logic/wire/link-fault.ts';
 import {
   compareShown,
   nodeIn,
   quorumSize,
   type ClusterOverview,
-} from '../status/cluster-overview.js';
-import type { NodeState } from '../nodes/managed-cluster.js';
-import type { LinkOverview } from '../status/link-overview.js';
-import type { SickNode } from '../status/symptoms.js';
-import { linkNames } from '../diagnosis/diagnosis.js';
-import { faultWords } from './describe-fault.js';
+} from '../status/cluster-overview.ts';
+import type { NodeState } from '../nodes/managed-cluster.ts';
+import type { LinkOverview } from '../status/link-overview.ts';
+import type { SickNode } from '../status/symptoms.ts';
+import { linkNames } from '../diagnosis/diagnosis.ts';
+import { faultWords } from './describe-fault.ts';
 
 export type LeaderChangeReason =
   /** No leader was known before, or the same node serves again in the same ballot. */

@@ -1,12 +1,12 @@
 /** Formats cluster events as single lines of text and as JSON. */
 
-import { formatDuration, printableLine } from '../../../base/text.js';
-import type { ClusterEvent, LeaderChangeReason } from './cluster-events.js';
-import { faultWords } from './describe-fault.js';
-import { inBallot, nodeList } from '../diagnosis/describe-diagnosis.js';
-import { describeRecovery, describeSymptom } from '../diagnosis/describe-symptoms.js';
-import type { PastEvent } from './past-events.js';
-import { linkNames } from '../diagnosis/diagnosis.js';
+import { formatDuration, printableLine } from '../../../base/text.ts';
+import type { ClusterEvent, LeaderChangeReason } from './cluster-events.ts';
+import { faultWords } from './describe-fault.ts';
+import { inBallot, nodeList } from '../diagnosis/describe-diagnosis.ts';
+import { describeRecovery, describeSymptom } from '../diagnosis/describe-symptoms.ts';
+import type { PastEvent } from './past-events.ts';
+import { linkNames } from '../diagnosis/diagnosis.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

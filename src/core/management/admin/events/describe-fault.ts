@@ -1,6 +1,6 @@
-import { formatByteRate, formatDuration, formatPercent } from '../../../base/text.js';
-import type { DiskFault } from '../../../logic/wire/disk-fault.js';
-import type { LinkFault } from '../../../logic/wire/link-fault.js';
+import { formatByteRate, formatDuration, formatPercent } from '../../../base/text.ts';
+import type { DiskFault } from '../../../logic/wire/disk-fault.ts';
+import type { LinkFault } from '../../../logic/wire/link-fault.ts';
 
 /** Describes a link fault briefly, such as `cut` or `cut, delay 50 ms`. */
 export function faultWords(fault: LinkFault): string {

@@ -6,10 +6,10 @@
  * outage is reported only if the logs show when the leader was lost.
  */
 
-import { parseBallot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { LinkFault } from '../../../logic/wire/link-fault.js';
-import type { Symptom, SYMPTOM_EVENTS } from '../../../logic/wire/node-status.js';
-import type { SickNode } from '../status/symptoms.js';
+import { parseBallot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { LinkFault } from '../../../logic/wire/link-fault.ts';
+import type { Symptom, SYMPTOM_EVENTS } from '../../../logic/wire/node-status.ts';
+import type { SickNode } from '../status/symptoms.ts';
 
 /** A line of a node's log. */
 export interface LoggedLine {

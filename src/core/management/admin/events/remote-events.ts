@@ -1,11 +1,11 @@
 /** Fetches the recent log lines of the nodes on other hosts. */
 
-import type { Client } from '../../../runtime/client/index.js';
-import { errorIdOf } from '../../../base/errors.js';
-import { parseReport } from '../../../base/text.js';
-import { epochMs } from '../../../io/platform/node/real-time.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
-import type { LoggedLine } from './past-events.js';
+import type { Client } from '../../../runtime/client/index.ts';
+import { errorIdOf } from '../../../base/errors.ts';
+import { parseReport } from '../../../base/text.ts';
+import { epochMs } from '../../../io/platform/node/real-time.ts';
+import type { ManagedCluster } from '../nodes/managed-cluster.ts';
+import type { LoggedLine } from './past-events.ts';
 
 /** The past is only context, so a silent host must not hold up the command for long. */
 const TIMEOUT_MS = 1_500;

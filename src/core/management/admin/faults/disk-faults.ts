@@ -3,11 +3,11 @@
  * nodes in the same way. A disk has one fault and one expiry time, and a command replaces both.
  */
 
-import { epochMs } from '../../../io/platform/node/real-time.js';
-import type { DiskFault, NodeDiskFault } from '../../../logic/wire/disk-fault.js';
-import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
-import { withoutExpired } from './link-changes.js';
-import { changeLinksFile, tellNodes, type LinksReport, type UnreachedNode } from './link-faults.js';
+import { epochMs } from '../../../io/platform/node/real-time.ts';
+import type { DiskFault, NodeDiskFault } from '../../../logic/wire/disk-fault.ts';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.ts';
+import { withoutExpired } from './link-changes.ts';
+import { changeLinksFile, tellNodes, type LinksReport, type UnreachedNode } from './link-faults.ts';
 
 export interface BreakDisksOptions {
   readonly pids: readonly number[];

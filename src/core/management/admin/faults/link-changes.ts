@@ -10,14 +10,14 @@
  *     heal    removes the fault
  */
 
-import type { LinkReset, LinksFile } from '../../../io/config/links-file.js';
+import type { LinkReset, LinksFile } from '../../../io/config/links-file.ts';
 import {
   CUT,
   NO_FAULT,
   type DirectedFault,
   type LinkFault,
-} from '../../../logic/wire/link-fault.js';
-import { linkKey, type DirectedLink } from './link-spec.js';
+} from '../../../logic/wire/link-fault.ts';
+import { linkKey, type DirectedLink } from './link-spec.ts';
 
 export type LinkShape = Omit<LinkFault, 'isCut'>;
 

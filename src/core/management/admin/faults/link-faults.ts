@@ -5,11 +5,11 @@
  * it when it starts or resumes, and a killed command leaves either the old or the new faults.
  */
 
-import { showLogs } from '../../../base/advice/index.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { epochMs } from '../../../io/platform/node/real-time.js';
-import type { DirectedFault } from '../../../logic/wire/link-fault.js';
+import { showLogs } from '../../../base/advice/index.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { epochMs } from '../../../io/platform/node/real-time.ts';
+import type { DirectedFault } from '../../../logic/wire/link-fault.ts';
 import {
   faultsOf,
   withFaults,
@@ -17,10 +17,10 @@ import {
   withoutFaults,
   withResets,
   type LinkChange,
-} from './link-changes.js';
-import type { DirectedLink } from './link-spec.js';
-import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
-import type { LinksFile } from '../../../io/config/links-file.js';
+} from './link-changes.ts';
+import type { DirectedLink } from './link-spec.ts';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.ts';
+import type { LinksFile } from '../../../io/config/links-file.ts';
 
 export interface BreakLinksOptions {
   readonly links: readonly DirectedLink[];

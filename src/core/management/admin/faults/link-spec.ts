@@ -6,9 +6,9 @@
  * This module is pure. resolve-links.ts resolves selectors such as `leader` to nodes.
  */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { ZONE_PREFIX } from '../nodes/selectors.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { ZONE_PREFIX } from '../nodes/selectors.ts';
 
 /** One direction of a link: the messages that `from` sends to `to`. */
 export interface DirectedLink {

@@ -11,9 +11,9 @@ import {
   uniqueLinks,
   type DirectedLink,
   type LinkSpec,
-} from './link-spec.js';
-import { resolveSelectors } from '../nodes/selectors.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
+} from './link-spec.ts';
+import { resolveSelectors } from '../nodes/selectors.ts';
+import type { ManagedCluster } from '../nodes/managed-cluster.ts';
 
 /** The selector for all nodes that are not on the other side of the link. */
 export const OTHERS = 'others';

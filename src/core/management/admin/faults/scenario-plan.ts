@@ -6,10 +6,10 @@
  * followers stay connected.
  */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { nearest } from '../../../base/text.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { linksOfSplit, type DirectedLink } from './link-spec.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { nearest } from '../../../base/text.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { linksOfSplit, type DirectedLink } from './link-spec.ts';
 
 export const SCENARIOS = ['quorum-loss', 'constrained', 'chained'] as const;
 /** `restore` is a legacy alias of `omnikv heal`. */

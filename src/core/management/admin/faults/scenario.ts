@@ -9,9 +9,9 @@
  * scenario first cuts it off from the leader, so that its log is out of date.
  */
 
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import { breakLinks, healLinks, type LinksReport } from './link-faults.js';
-import { NodeContact, requireRunning } from '../nodes/node-contact.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import { breakLinks, healLinks, type LinksReport } from './link-faults.ts';
+import { NodeContact, requireRunning } from '../nodes/node-contact.ts';
 import {
   parseScenario,
   planScenario,
@@ -19,9 +19,9 @@ import {
   type ScenarioName,
   type ScenarioPlan,
   type ScenarioRole,
-} from './scenario-plan.js';
-import { resolveSelectors } from '../nodes/selectors.js';
-import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
+} from './scenario-plan.ts';
+import { resolveSelectors } from '../nodes/selectors.ts';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.ts';
 
 export interface ScenarioOptions {
   /** The scenario name that the user typed. */

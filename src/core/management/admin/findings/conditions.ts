@@ -3,17 +3,17 @@
  * only place that decides how serious a condition is. The ids are part of the JSON output.
  */
 
-import * as archives from './readings/archives.js';
-import * as authority from './readings/authority.js';
-import * as gateways from './readings/gateways.js';
-import * as leadership from './readings/leadership.js';
-import * as links from './readings/links.js';
-import * as members from './readings/members.js';
-import * as reports from './readings/node-reports.js';
-import { outdatedArchives } from './readings/outdated-archives.js';
-import * as placement from './readings/placement.js';
-import type { Reading } from './readings/reading.js';
-import * as resources from './readings/resources.js';
+import * as archives from './readings/archives.ts';
+import * as authority from './readings/authority.ts';
+import * as gateways from './readings/gateways.ts';
+import * as leadership from './readings/leadership.ts';
+import * as links from './readings/links.ts';
+import * as members from './readings/members.ts';
+import * as reports from './readings/node-reports.ts';
+import { outdatedArchives } from './readings/outdated-archives.ts';
+import * as placement from './readings/placement.ts';
+import type { Reading } from './readings/reading.ts';
+import * as resources from './readings/resources.ts';
 
 /**
  * A `note` leaves the cluster "all well". A `warning` needs attention. `critical` means that requests

@@ -4,29 +4,29 @@
  * Takes no lock and changes nothing.
  */
 
-import { sleep } from '../../../io/platform/node/real-time.js';
+import { sleep } from '../../../io/platform/node/real-time.ts';
 import {
   NEW_FOR_MS,
   overviewOf,
   sickNodesOf,
   type ClusterOverview,
-} from '../status/cluster-overview.js';
-import type { UndoableFlush } from '../../../logic/wire/node-status.js';
-import { undoableFlushOf } from '../status/backup-overview.js';
-import { collectStatus, type ClusterStatus } from '../status/cluster-status.js';
-import type { SickNode } from '../status/symptoms.js';
+} from '../status/cluster-overview.ts';
+import type { UndoableFlush } from '../../../logic/wire/node-status.ts';
+import { undoableFlushOf } from '../status/backup-overview.ts';
+import { collectStatus, type ClusterStatus } from '../status/cluster-status.ts';
+import type { SickNode } from '../status/symptoms.ts';
 import {
   explainLeader,
   type LeaderExplanation,
   type NoLeaderExplanation,
-} from '../diagnosis/why-leader.js';
-import { explainStuck, type StuckExplanation } from '../diagnosis/why-stuck.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
-import { failedDialsOf, type FailedDial } from '../diagnosis/connections.js';
-import type { DeadNode } from '../diagnosis/failures.js';
-import { lostHalfOf, type LostHalf } from '../diagnosis/lost-half.js';
-import { newestRunningMember } from '../diagnosis/newest-survivor.js';
-import { findingsOf, type Finding } from './findings.js';
+} from '../diagnosis/why-leader.ts';
+import { explainStuck, type StuckExplanation } from '../diagnosis/why-stuck.ts';
+import type { ManagedCluster } from '../nodes/managed-cluster.ts';
+import { failedDialsOf, type FailedDial } from '../diagnosis/connections.ts';
+import type { DeadNode } from '../diagnosis/failures.ts';
+import { lostHalfOf, type LostHalf } from '../diagnosis/lost-half.ts';
+import { newestRunningMember } from '../diagnosis/newest-survivor.ts';
+import { findingsOf, type Finding } from './findings.ts';
 
 export interface StatusOptions {
   readonly timeoutMs?: number | undefined;

@@ -3,25 +3,25 @@
  * the dashboard know about what is wrong. This module is pure.
  */
 
-import { renderAll, type Advice, type Audience } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { describeDiagnosis } from '../diagnosis/describe-diagnosis.js';
-import { diagnose, spareNodes } from '../diagnosis/diagnosis.js';
+import { renderAll, type Advice, type Audience } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { describeDiagnosis } from '../diagnosis/describe-diagnosis.ts';
+import { diagnose, spareNodes } from '../diagnosis/diagnosis.ts';
 import {
   nodeIn,
   overviewOf,
   quorumSize,
   type ClusterOverview,
-} from '../status/cluster-overview.js';
-import type { ClusterHealth, ClusterStatus, NodeView } from '../status/cluster-status.js';
+} from '../status/cluster-overview.ts';
+import type { ClusterHealth, ClusterStatus, NodeView } from '../status/cluster-status.ts';
 import {
   CONDITIONS,
   type Condition,
   type FindingId,
   type Impact,
   type Severity,
-} from './conditions.js';
-import type { Occurrence } from './readings/reading.js';
+} from './conditions.ts';
+import type { Occurrence } from './readings/reading.ts';
 
 export interface Finding
   extends Required<Omit<Occurrence, 'isServiceDown'>>, Pick<Occurrence, 'isServiceDown'> {

@@ -1,19 +1,19 @@
 /** The output of `status` as one sentence and as JSON, for every front end that shows it. */
 
-import { renderAll, type Audience } from '../../../base/advice/index.js';
-import type { DirectedFault } from '../../../logic/wire/link-fault.js';
-import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
-import type { NodeFailure } from '../nodes/managed-cluster.js';
-import { archiveOf } from '../status/archive-health.js';
-import { backupOf, undoableFlushOf } from '../status/backup-overview.js';
-import { overviewOf } from '../status/cluster-overview.js';
-import type { ClusterStatus, NodeView } from '../status/cluster-status.js';
-import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.js';
-import { isStale } from '../status/staleness.js';
-import { authorityOf } from '../status/authority-status.js';
-import { storeOf } from '../status/store-usage.js';
-import { symptomsOf } from '../status/symptoms.js';
-import { findingsOf, findingToJson, reportedHealthOf, summaryOf } from './findings.js';
+import { renderAll, type Audience } from '../../../base/advice/index.ts';
+import type { DirectedFault } from '../../../logic/wire/link-fault.ts';
+import type { NodeDiskFault } from '../../../logic/wire/disk-fault.ts';
+import type { NodeFailure } from '../nodes/managed-cluster.ts';
+import { archiveOf } from '../status/archive-health.ts';
+import { backupOf, undoableFlushOf } from '../status/backup-overview.ts';
+import { overviewOf } from '../status/cluster-overview.ts';
+import type { ClusterStatus, NodeView } from '../status/cluster-status.ts';
+import { gatewaysOf, gatewayToJson } from '../status/gateway-overview.ts';
+import { isStale } from '../status/staleness.ts';
+import { authorityOf } from '../status/authority-status.ts';
+import { storeOf } from '../status/store-usage.ts';
+import { symptomsOf } from '../status/symptoms.ts';
+import { findingsOf, findingToJson, reportedHealthOf, summaryOf } from './findings.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -8,23 +8,23 @@
  * finishes an interrupted run.
  */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { adviceOf, errorIdOf, OmnikvError, UnknownOutcomeError } from '../../../base/errors.js';
-import type { Configuration } from '../../../base/membership.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { nodeList } from '../diagnosis/describe-diagnosis.js';
-import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
-import { askUntil } from '../nodes/node-contact.js';
-import { waitNotice } from '../nodes/wait-notice.js';
-import { newestConfiguration } from '../nodes/current-members.js';
-import { planAbandonment, type Abandonment } from './abandon-plan.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { adviceOf, errorIdOf, OmnikvError, UnknownOutcomeError } from '../../../base/errors.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import { nowMs } from '../../../io/platform/node/real-time.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { nodeList } from '../diagnosis/describe-diagnosis.ts';
+import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.ts';
+import { askUntil } from '../nodes/node-contact.ts';
+import { waitNotice } from '../nodes/wait-notice.ts';
+import { newestConfiguration } from '../nodes/current-members.ts';
+import { planAbandonment, type Abandonment } from './abandon-plan.ts';
 import {
   requireOwnRights,
   withClient,
   type MemberReport,
   type NodeProvisioner,
-} from './change-members.js';
+} from './change-members.ts';
 
 export interface AbandonRequest {
   readonly named: readonly number[];

@@ -1,12 +1,12 @@
 /** Decides from the nodes' answers whether members can be abandoned (M22). This module is pure. */
 
-import { advice, omnikv, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { meetsEveryQuorum, type Configuration } from '../../../base/membership.js';
-import { nodeList } from '../diagnosis/describe-diagnosis.js';
-import { newestConfiguration, quorumSizeOf } from '../nodes/current-members.js';
-import type { NodeAnswer } from '../nodes/managed-cluster.js';
-import { servingLeader } from '../nodes/node-contact.js';
+import { advice, omnikv, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { meetsEveryQuorum, type Configuration } from '../../../base/membership.ts';
+import { nodeList } from '../diagnosis/describe-diagnosis.ts';
+import { newestConfiguration, quorumSizeOf } from '../nodes/current-members.ts';
+import type { NodeAnswer } from '../nodes/managed-cluster.ts';
+import { servingLeader } from '../nodes/node-contact.ts';
 
 export interface Abandonment {
   readonly configuration: Configuration;

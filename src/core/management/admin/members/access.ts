@@ -5,11 +5,11 @@
 
 import { createHash } from 'node:crypto';
 
-import { omnikv } from '../../../base/advice/index.js';
-import { assert } from '../../../base/assert.js';
-import { hexOf } from '../../../base/bytes.js';
-import type { Client, SendOptions } from '../../../runtime/client/index.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { assert } from '../../../base/assert.ts';
+import { hexOf } from '../../../base/bytes.ts';
+import type { Client, SendOptions } from '../../../runtime/client/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
 import {
   checkOffer,
   checkUser,
@@ -20,18 +20,18 @@ import {
   type Offer,
   type User,
   type UserOffer,
-} from '../../../logic/kv/model/access.js';
-import { denialError } from '../../../logic/kv/model/denials.js';
-import type { AccessChange } from '../../../logic/kv/operations/access.js';
-import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';
-import { nodeRandom } from '../../../io/platform/node/node-random.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
-import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { readWhole } from '../../../runtime/client/large-batches.js';
-import { scrypt } from '../../../io/platform/node/scrypt.js';
+} from '../../../logic/kv/model/access.ts';
+import { denialError } from '../../../logic/kv/model/denials.ts';
+import type { AccessChange } from '../../../logic/kv/operations/access.ts';
+import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.ts';
+import { nodeRandom } from '../../../io/platform/node/node-random.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.ts';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { readWhole } from '../../../runtime/client/large-batches.ts';
+import { scrypt } from '../../../io/platform/node/scrypt.ts';
 
 export interface CreatedInvitation {
   readonly id: string;

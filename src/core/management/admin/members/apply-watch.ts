@@ -5,7 +5,7 @@
  * would respond slowly during the change, and would stall all clients if it became the leader.
  */
 
-import type { NodeStatus } from '../../../runtime/client/index.js';
+import type { NodeStatus } from '../../../runtime/client/index.ts';
 
 export class ApplyWatch {
   /** The decided index of each node at the previous poll. */

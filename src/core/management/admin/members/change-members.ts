@@ -8,35 +8,35 @@
  * ones are created.
  */
 
-import { advice, omnikv, showLogs, type Advice } from '../../../base/advice/index.js';
-import { assert } from '../../../base/assert.js';
+import { advice, omnikv, showLogs, type Advice } from '../../../base/advice/index.ts';
+import { assert } from '../../../base/assert.ts';
 import {
   adviceOf,
   errorIdOf,
   OmnikvError,
   UnknownOutcomeError,
   type ErrorId,
-} from '../../../base/errors.js';
-import { MAX_PID } from '../../../base/limits.js';
-import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
-import { askUntil, servingLeader } from '../nodes/node-contact.js';
-import { describeLeaderless, describeSilent, findLeader } from '../nodes/find-leader.js';
-import { waitNotice } from '../nodes/wait-notice.js';
-import { moveLeader } from './move-leader.js';
-import { learnedOf, snapshotStepOf } from '../status/cluster-overview.js';
-import { describeSnapshotStep } from '../diagnosis/describe-diagnosis.js';
-import { ApplyWatch } from './apply-watch.js';
-import { findMembers } from '../nodes/remote-contact.js';
-import { newestConfiguration } from '../nodes/current-members.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { NETWORK_LEVEL } from '../../../logic/kv/model/format-constants.js';
-import { abandonJoiningNodes, recordRoster, reserveNodeIds } from './access.js';
+} from '../../../base/errors.ts';
+import { MAX_PID } from '../../../base/limits.ts';
+import type { Configuration, FlexibleQuorum } from '../../../base/membership.ts';
+import { askUntil, servingLeader } from '../nodes/node-contact.ts';
+import { describeLeaderless, describeSilent, findLeader } from '../nodes/find-leader.ts';
+import { waitNotice } from '../nodes/wait-notice.ts';
+import { moveLeader } from './move-leader.ts';
+import { learnedOf, snapshotStepOf } from '../status/cluster-overview.ts';
+import { describeSnapshotStep } from '../diagnosis/describe-diagnosis.ts';
+import { ApplyWatch } from './apply-watch.ts';
+import { findMembers } from '../nodes/remote-contact.ts';
+import { newestConfiguration } from '../nodes/current-members.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { NETWORK_LEVEL } from '../../../logic/kv/model/format-constants.ts';
+import { abandonJoiningNodes, recordRoster, reserveNodeIds } from './access.ts';
 import {
   allPids,
   type ManagedCluster,
   type NodeAnswer,
   type OnStep,
-} from '../nodes/managed-cluster.js';
+} from '../nodes/managed-cluster.ts';
 
 export interface MemberChange {
   readonly addedCount: number;

@@ -1,13 +1,13 @@
 /** Ends an upgrade by raising the feature level, which no rollback can undo (O8). */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { errorIdOf, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
-import { readVersion } from '../../../base/package-path.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { findLeader, noLeaderError } from '../nodes/find-leader.js';
-import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
-import { collectStatus } from '../status/cluster-status.js';
-import { obstacleToFinish, upgradeOf } from '../status/upgrade-overview.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { errorIdOf, UnknownOutcomeError, type ErrorId } from '../../../base/errors.ts';
+import { readVersion } from '../../../base/package-path.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { findLeader, noLeaderError } from '../nodes/find-leader.ts';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.ts';
+import { collectStatus } from '../status/cluster-status.ts';
+import { obstacleToFinish, upgradeOf } from '../status/upgrade-overview.ts';
 
 /** The two levels are equal if the upgrade is already finished. */
 export interface FinishPlan {

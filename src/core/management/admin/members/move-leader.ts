@@ -4,12 +4,12 @@
  * This takes no lock: no file changes, and to a concurrent command a handover is just an election.
  */
 
-import { errorIdOf } from '../../../base/errors.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import { repeatHandOver } from '../../../runtime/client/index.js';
-import { askUntil, requireRunning } from '../nodes/node-contact.js';
-import { findLeader } from '../nodes/find-leader.js';
-import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import { repeatHandOver } from '../../../runtime/client/index.ts';
+import { askUntil, requireRunning } from '../nodes/node-contact.ts';
+import { findLeader } from '../nodes/find-leader.ts';
+import type { ManagedCluster, OnStep } from '../nodes/managed-cluster.ts';
 
 export interface MoveLeaderOptions {
   /** Default: the node with the highest priority among those that can lead soonest. */

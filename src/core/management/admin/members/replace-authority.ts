@@ -6,10 +6,10 @@
  * therefore has a copy of the authority that the clients use.
  */
 
-import { advice, again, omnikv } from '../../../base/advice/index.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import type { PublicAuthority } from '../../../logic/kv/model/authority.js';
-import type { Client } from '../../../runtime/client/index.js';
+import { advice, again, omnikv } from '../../../base/advice/index.ts';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import type { PublicAuthority } from '../../../logic/kv/model/authority.ts';
+import type { Client } from '../../../runtime/client/index.ts';
 import {
   awaitSwitchable,
   finishRotation,
@@ -20,7 +20,7 @@ import {
   type AuthorityOverview,
   type StepOptions,
   type StepReport,
-} from './rotate-authority.js';
+} from './rotate-authority.ts';
 
 export interface ReplaceOptions extends StepOptions {
   /** Locks out the credentials that are not renewed in time. */

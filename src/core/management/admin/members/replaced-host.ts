@@ -1,8 +1,8 @@
 /** Finds the settings that a new host takes over from the node that it replaces. */
 
-import { readTcpEndpoint } from '../../../base/endpoint.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
-import { collectStatus } from '../status/cluster-status.js';
+import { readTcpEndpoint } from '../../../base/endpoint.ts';
+import type { ManagedCluster } from '../nodes/managed-cluster.ts';
+import { collectStatus } from '../status/cluster-status.ts';
 
 export interface ReplacedHost {
   readonly port?: number | undefined;

@@ -1,8 +1,8 @@
 /** Finds out at which members the nodes of a replaced cluster can still retire (N63). */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
-import type { Client } from '../../../runtime/client/index.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
+import type { Client } from '../../../runtime/client/index.ts';
 
 /** What the members have said. A member that has not answered is undefined. */
 export type RetiringReports = ReadonlyMap<

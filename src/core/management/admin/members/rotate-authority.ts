@@ -1,20 +1,20 @@
 /** Takes the steps of a rotation of the certificate authority, for an admin. Each can be repeated. */
 
-import { advice, again, elsewhere, omnikv, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import { advice, again, elsewhere, omnikv, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
 import {
   formerHolders,
   grantsBehind,
   nodesBehind,
-} from '../../../logic/kv/execute/execute-authority.js';
-import { NEVER_ROTATED, type Phase } from '../../../logic/kv/model/authority.js';
-import type { AccessChange } from '../../../logic/kv/operations/access.js';
-import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { nodeStatus } from '../../../runtime/client/results.js';
-import { nodeList } from '../diagnosis/describe-diagnosis.js';
-import type { OnStep } from '../nodes/managed-cluster.js';
+} from '../../../logic/kv/execute/execute-authority.ts';
+import { NEVER_ROTATED, type Phase } from '../../../logic/kv/model/authority.ts';
+import type { AccessChange } from '../../../logic/kv/operations/access.ts';
+import type { AuthorityStep } from '../../../logic/kv/operations/authority.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { nodeStatus } from '../../../runtime/client/results.ts';
+import { nodeList } from '../diagnosis/describe-diagnosis.ts';
+import type { OnStep } from '../nodes/managed-cluster.ts';
 
 export interface AuthorityOverview {
   /** Undefined if the cluster has never rotated its authority. */

@@ -6,10 +6,10 @@
  * outdated set, and are used only if no node reports a configuration.
  */
 
-import type { Configuration, FlexibleQuorum, Membership } from '../../../base/membership.js';
-import { NodeContact } from './node-contact.js';
-import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
-import { unsupportedError } from './unsupported-nodes.js';
+import type { Configuration, FlexibleQuorum, Membership } from '../../../base/membership.ts';
+import { NodeContact } from './node-contact.ts';
+import type { ManagedCluster, NodeAnswer } from './managed-cluster.ts';
+import { unsupportedError } from './unsupported-nodes.ts';
 
 const ASK_MS = 500;
 const REMOTE_ASK_MS = 1_500;

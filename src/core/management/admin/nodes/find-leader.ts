@@ -1,15 +1,15 @@
 /** Waits for a leader, and tells a cluster without one from nodes that are slow to answer. */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { FlexibleQuorum } from '../../../base/membership.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import { membersInForce, quorumSizeOf } from './current-members.js';
-import { nodesWithHosts } from './host-names.js';
-import { hostsOf } from './named-nodes.js';
-import type { ManagedCluster, NodeAnswer, NodeState, OnStep } from './managed-cluster.js';
-import { askUntil, servingLeader } from './node-contact.js';
-import { waitNotice } from './wait-notice.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { FlexibleQuorum } from '../../../base/membership.ts';
+import { nowMs } from '../../../io/platform/node/real-time.ts';
+import { membersInForce, quorumSizeOf } from './current-members.ts';
+import { nodesWithHosts } from './host-names.ts';
+import { hostsOf } from './named-nodes.ts';
+import type { ManagedCluster, NodeAnswer, NodeState, OnStep } from './managed-cluster.ts';
+import { askUntil, servingLeader } from './node-contact.ts';
+import { waitNotice } from './wait-notice.ts';
 
 export interface FoundLeader {
   readonly leader: NodeAnswer;

@@ -4,7 +4,7 @@
  * up in DNS, so they also work while a host or the resolver is down. This module is pure.
  */
 
-import { formatEndpoint, readTcpEndpoint } from '../../../base/endpoint.js';
+import { formatEndpoint, readTcpEndpoint } from '../../../base/endpoint.ts';
 
 export const NODE_WORDS = ['all', 'leader', 'followers', 'random', 'minority', 'down'] as const;
 

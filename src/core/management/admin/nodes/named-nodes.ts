@@ -1,9 +1,9 @@
 /** Finds the node that a user has named by its id or its host, and names nodes in messages. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { hostNames, nodesNamed, type AddressedNode } from './host-names.js';
-import { allPids, type ManagedCluster } from './managed-cluster.js';
-import { findMembers } from './remote-contact.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { hostNames, nodesNamed, type AddressedNode } from './host-names.ts';
+import { allPids, type ManagedCluster } from './managed-cluster.ts';
+import { findMembers } from './remote-contact.ts';
 
 const MAX_SHOWN = 100;
 

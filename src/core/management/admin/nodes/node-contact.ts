@@ -4,19 +4,19 @@
  * A running process may still be unresponsive (N4), so only a response proves that a node is up.
  */
 
-import { omnikv, recoverNodes } from '../../../base/advice/index.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { nodeStatus } from '../../../runtime/client/results.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
+import { omnikv, recoverNodes } from '../../../base/advice/index.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { nodeStatus } from '../../../runtime/client/results.ts';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.ts';
 import {
   allPids,
   type ManagedCluster,
   type NodeAnswer,
   type NodeState,
-} from './managed-cluster.js';
-import { RemoteContact, withHearsay } from './remote-contact.js';
-import { requireSupportedNodes, unsupportedAnswer } from './unsupported-nodes.js';
+} from './managed-cluster.ts';
+import { RemoteContact, withHearsay } from './remote-contact.ts';
+import { requireSupportedNodes, unsupportedAnswer } from './unsupported-nodes.ts';
 
 const POLL_MS = 20;
 /** The poll interval grows with the time already waited, because each poll slows the nodes. */

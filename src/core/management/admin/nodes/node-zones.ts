@@ -1,7 +1,7 @@
 /** Finds the zones of the nodes, including those that do not answer. */
 
-import { isZoneName } from '../../../base/zones.js';
-import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
+import { isZoneName } from '../../../base/zones.ts';
+import type { ManagedCluster, NodeAnswer } from './managed-cluster.ts';
 
 /**
  * A node's own report counts first, then what its peers remember, and then its file on this host,

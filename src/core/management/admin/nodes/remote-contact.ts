@@ -5,13 +5,13 @@
  * reported as unreachable immediately, and is pinged in the background until it responds again.
  */
 
-import type { Client } from '../../../runtime/client/index.js';
-import { nodeStatus } from '../../../runtime/client/results.js';
-import { errorIdOf, OmnikvError, type ErrorId } from '../../../base/errors.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
-import { unsupportedAnswer } from './unsupported-nodes.js';
+import type { Client } from '../../../runtime/client/index.ts';
+import { nodeStatus } from '../../../runtime/client/results.ts';
+import { errorIdOf, OmnikvError, type ErrorId } from '../../../base/errors.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import { nowMs } from '../../../io/platform/node/real-time.ts';
+import type { ManagedCluster, NodeAnswer } from './managed-cluster.ts';
+import { unsupportedAnswer } from './unsupported-nodes.ts';
 
 /** How often a repeated poll also asks for the members. */
 const MEMBERS_PERIOD_MS = 1_000;

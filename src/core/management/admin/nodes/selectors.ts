@@ -4,15 +4,15 @@
  * requires it.
  */
 
-import { nearest } from '../../../base/text.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { askUntil, NodeContact, nodesThatAre } from './node-contact.js';
-import { findLeader } from './find-leader.js';
-import { idIn, NODE_WORDS, nodesNamed, type AddressedNode } from './host-names.js';
-import { addressedNodes, requireNode, unknownNode } from './named-nodes.js';
-import { allPids, notHere, type ManagedCluster, type OnStep } from './managed-cluster.js';
-import { zoneOf } from './node-zones.js';
-import { findMembers } from './remote-contact.js';
+import { nearest } from '../../../base/text.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { askUntil, NodeContact, nodesThatAre } from './node-contact.ts';
+import { findLeader } from './find-leader.ts';
+import { idIn, NODE_WORDS, nodesNamed, type AddressedNode } from './host-names.ts';
+import { addressedNodes, requireNode, unknownNode } from './named-nodes.ts';
+import { allPids, notHere, type ManagedCluster, type OnStep } from './managed-cluster.ts';
+import { zoneOf } from './node-zones.ts';
+import { findMembers } from './remote-contact.ts';
 
 type Word = (typeof NODE_WORDS)[number];
 

@@ -3,8 +3,8 @@
  * but they run, and may be serving together. A report of a lost quorum would invite a rescue.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { ManagedCluster, NodeAnswer } from './managed-cluster.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { ManagedCluster, NodeAnswer } from './managed-cluster.ts';
 
 /** Returns the answer of a node whose request failed with `error`, if that is a rejected version. */
 export function unsupportedAnswer(pid: number, error: OmnikvError): NodeAnswer | undefined {

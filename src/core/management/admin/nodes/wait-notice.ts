@@ -1,7 +1,7 @@
 /** Tells the user what a command is waiting for, without a line for each poll. */
 
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import type { OnStep } from './managed-cluster.js';
+import { nowMs } from '../../../io/platform/node/real-time.ts';
+import type { OnStep } from './managed-cluster.ts';
 
 /** Most waits end sooner than this, and need no explanation. */
 const QUIET_MS = 2_000;

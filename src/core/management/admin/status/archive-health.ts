@@ -1,12 +1,12 @@
 /** What the nodes know about the cluster's archives. They never affect the health of the cluster. */
 
-import { ARCHIVE_WARNING_MS } from '../../../base/limits.js';
-import { splitRemedies } from '../../../base/remedies.js';
-import { formatBytes, formatDuration, printable } from '../../../base/text.js';
-import { summarizeArchives } from '../../../logic/wire/archive-summary.js';
-import type { ArchiveStatus, ReportedArchive } from '../../../logic/wire/node-status.js';
-import type { ClusterStatus } from './cluster-status.js';
-import { isStale } from './staleness.js';
+import { ARCHIVE_WARNING_MS } from '../../../base/limits.ts';
+import { splitRemedies } from '../../../base/remedies.ts';
+import { formatBytes, formatDuration, printable } from '../../../base/text.ts';
+import { summarizeArchives } from '../../../logic/wire/archive-summary.ts';
+import type { ArchiveStatus, ReportedArchive } from '../../../logic/wire/node-status.ts';
+import type { ClusterStatus } from './cluster-status.ts';
+import { isStale } from './staleness.ts';
 
 /**
  * The node that has applied the most knows whether there is an archive, and the node with the latest

@@ -1,5 +1,5 @@
-import type { AuthorityStatus } from '../../../logic/wire/node-status.js';
-import type { ClusterStatus } from './cluster-status.js';
+import type { AuthorityStatus } from '../../../logic/wire/node-status.ts';
+import type { ClusterStatus } from './cluster-status.ts';
 
 /** What the node with the most recent state says about the certificate authority, if anything. */
 export function authorityOf({

@@ -3,12 +3,12 @@
  * never affect the health of the cluster. This module is pure.
  */
 
-import { advice, omnikv, type Advice } from '../../../base/advice/index.js';
-import { formatDuration, printableLine } from '../../../base/text.js';
-import type { UndoableFlush } from '../../../logic/wire/node-status.js';
-import type { LocalArchiver } from '../nodes/managed-cluster.js';
-import { archiveOf } from './archive-health.js';
-import type { ClusterStatus } from './cluster-status.js';
+import { advice, omnikv, type Advice } from '../../../base/advice/index.ts';
+import { formatDuration, printableLine } from '../../../base/text.ts';
+import type { UndoableFlush } from '../../../logic/wire/node-status.ts';
+import type { LocalArchiver } from '../nodes/managed-cluster.ts';
+import { archiveOf } from './archive-health.ts';
+import type { ClusterStatus } from './cluster-status.ts';
 
 /** What is not known is null. */
 interface BackupPlace {

@@ -2,25 +2,25 @@
  * Collects the status of all nodes and derives the cluster's health, without locking or writing.
  */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import { epochMs } from '../../../io/platform/node/real-time.js';
-import type { NodeDiskFault } from '../../../logic/wire/disk-fault.js';
-import type { DirectedFault } from '../../../logic/wire/link-fault.js';
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
-import { diskFaultsOf } from '../faults/disk-faults.js';
-import { linkFaultsOf } from '../faults/link-faults.js';
-import { NodeContact, servingLeader } from '../nodes/node-contact.js';
-import { zoneOf } from '../nodes/node-zones.js';
-import { leaderByHearsay } from '../nodes/remote-contact.js';
-import { requireSupportedNodes } from '../nodes/unsupported-nodes.js';
-import type { Configuration, FlexibleQuorum } from '../../../base/membership.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import { epochMs } from '../../../io/platform/node/real-time.ts';
+import type { NodeDiskFault } from '../../../logic/wire/disk-fault.ts';
+import type { DirectedFault } from '../../../logic/wire/link-fault.ts';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
+import { diskFaultsOf } from '../faults/disk-faults.ts';
+import { linkFaultsOf } from '../faults/link-faults.ts';
+import { NodeContact, servingLeader } from '../nodes/node-contact.ts';
+import { zoneOf } from '../nodes/node-zones.ts';
+import { leaderByHearsay } from '../nodes/remote-contact.ts';
+import { requireSupportedNodes } from '../nodes/unsupported-nodes.ts';
+import type { Configuration, FlexibleQuorum } from '../../../base/membership.ts';
 import {
   membersInForce,
   newestConfiguration,
   standingOf,
   type Standing,
-} from '../nodes/current-members.js';
-import { differenceOf, DigestBook, type Difference } from './compare-states.js';
+} from '../nodes/current-members.ts';
+import { differenceOf, DigestBook, type Difference } from './compare-states.ts';
 import type {
   LocalArchiver,
   ManagedCluster,
@@ -28,8 +28,8 @@ import type {
   NodeDetails,
   NodeState,
   Unresponsiveness,
-} from '../nodes/managed-cluster.js';
-import { isStalled, symptomsOf } from './symptoms.js';
+} from '../nodes/managed-cluster.ts';
+import { isStalled, symptomsOf } from './symptoms.ts';
 
 export interface NodeView extends NodeDetails {
   readonly pid: number;

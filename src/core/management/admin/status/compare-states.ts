@@ -3,7 +3,7 @@
  * (D38). This module is pure.
  */
 
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
 
 export type DigestStatus = Pick<NodeStatus, 'pid' | 'appliedIdx' | 'digest' | 'snapshotDigests'>;
 

@@ -1,11 +1,11 @@
 /** Ends the cluster's expectation of a Redis gateway. The next gateway that serves renews it. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { answerOf, RejectionError } from '../../../logic/redis-commands/batch/answers.js';
-import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
-import type { Client } from '../../../runtime/client/index.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { answerOf, RejectionError } from '../../../logic/redis-commands/batch/answers.ts';
+import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.ts';
+import type { Client } from '../../../runtime/client/index.ts';
 
 export async function forgetGateways(client: Client): Promise<void> {
   const batch = encodeBatch([ownUnit([HIDDEN.forgetGateways.encode([])])]);

@@ -1,12 +1,12 @@
 /** The Redis gateways of a cluster, as their nodes report them. This module is pure. */
 
-import { formatDuration, printable } from '../../../base/text.js';
+import { formatDuration, printable } from '../../../base/text.ts';
 import type {
   GatewayReport,
   GatewayStatus,
   NodeStatus,
   ReportedGateway,
-} from '../../../logic/wire/node-status.js';
+} from '../../../logic/wire/node-status.ts';
 
 export interface GatewayOverview {
   /** The nodes that share the gateway's directory. A gateway beside an application has none. */

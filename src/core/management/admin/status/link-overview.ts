@@ -6,9 +6,9 @@
  * heartbeats decide, and one successful round trip proves that both directions work.
  */
 
-import type { DirectedFault, LinkFault } from '../../../logic/wire/link-fault.js';
-import type { LinkStatus } from '../../../logic/wire/node-status.js';
-import type { NodeView } from './cluster-status.js';
+import type { DirectedFault, LinkFault } from '../../../logic/wire/link-fault.ts';
+import type { LinkStatus } from '../../../logic/wire/node-status.ts';
+import type { NodeView } from './cluster-status.ts';
 
 /**
  * `down` means that one end is not running or there is no connection. `unknown` means that no fault

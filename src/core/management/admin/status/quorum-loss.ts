@@ -5,8 +5,8 @@ import {
   lacksDiskSpace,
   type ClusterStatus,
   type NodeView,
-} from './cluster-status.js';
-import { isStalled, symptomsOf } from './symptoms.js';
+} from './cluster-status.ts';
+import { isStalled, symptomsOf } from './symptoms.ts';
 
 export interface QuorumLoss {
   /** `notReady` may pass by waiting. The other causes need a person. */

@@ -1,8 +1,8 @@
 /** Decides whether the reports of the nodes describe the present (Y18). This module is pure. */
 
-import { formatDuration } from '../../../base/text.js';
-import type { WithoutQuorum } from '../../../logic/wire/node-status.js';
-import type { ClusterStatus } from './cluster-status.js';
+import { formatDuration } from '../../../base/text.ts';
+import type { WithoutQuorum } from '../../../logic/wire/node-status.ts';
+import type { ClusterStatus } from './cluster-status.ts';
 
 type Nodes = Pick<ClusterStatus, 'nodes'>;
 

@@ -1,9 +1,9 @@
 /** How much the store holds, and how close that is to its quota. */
 
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import { formatBytes } from '../../../base/text.js';
-import type { StoreStatus } from '../../../logic/wire/node-status.js';
-import type { ClusterStatus } from './cluster-status.js';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import { formatBytes } from '../../../base/text.ts';
+import type { StoreStatus } from '../../../logic/wire/node-status.ts';
+import type { ClusterStatus } from './cluster-status.ts';
 
 export type Usage = Pick<
   StoreStatus,

@@ -5,9 +5,9 @@
  * inferred from its process and from the reports of its peers.
  */
 
-import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
-import type { NodeStatus, Symptom } from '../../../logic/wire/node-status.js';
-import type { NodeState, Unresponsiveness } from '../nodes/managed-cluster.js';
+import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { NodeStatus, Symptom } from '../../../logic/wire/node-status.ts';
+import type { NodeState, Unresponsiveness } from '../nodes/managed-cluster.ts';
 
 export type NodeSymptom =
   | Symptom

@@ -4,8 +4,8 @@ import {
   describeCondition,
   isKnownCondition,
   type NodeCondition,
-} from '../../../logic/wire/node-conditions.js';
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
+} from '../../../logic/wire/node-conditions.ts';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
 
 export interface UnsavedData {
   readonly pid: number;

@@ -1,17 +1,17 @@
 /** How far an upgrade has come, and whether it can be finished or rolled back. This module is pure. */
 
-import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { OLDEST_SUPPORTED_RELEASE } from '../../../base/releases.js';
+import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { OLDEST_SUPPORTED_RELEASE } from '../../../base/releases.ts';
 import {
   HIGHEST_LEVEL,
   LEVEL_9,
   LOWEST_SERVED_LEVEL,
-} from '../../../logic/kv/model/format-constants.js';
-import { archiveOf } from './archive-health.js';
-import type { ClusterStatus } from './cluster-status.js';
-import { gatewaysOf } from './gateway-overview.js';
-import { storeOf } from './store-usage.js';
+} from '../../../logic/kv/model/format-constants.ts';
+import { archiveOf } from './archive-health.ts';
+import type { ClusterStatus } from './cluster-status.ts';
+import { gatewaysOf } from './gateway-overview.ts';
+import { storeOf } from './store-usage.ts';
 
 /** The oldest supported release that reads the data of each served feature level. */
 const OLDEST_RELEASES: Readonly<Partial<Record<number, string>>> = {

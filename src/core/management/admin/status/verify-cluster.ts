@@ -7,18 +7,18 @@
  * data, and its report lists the nodes that were not compared.
  */
 
-import { omnikv, recoverNodes } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { askUntil } from '../nodes/node-contact.js';
+import { omnikv, recoverNodes } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { askUntil } from '../nodes/node-contact.ts';
 import {
   describeDifference,
   differenceOf,
   DigestBook,
   nextDigestIdx,
   type Comparison,
-} from './compare-states.js';
-import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.js';
-import { describeSilence, waitNotice } from '../nodes/wait-notice.js';
+} from './compare-states.ts';
+import type { ManagedCluster, NodeAnswer, OnStep } from '../nodes/managed-cluster.ts';
+import { describeSilence, waitNotice } from '../nodes/wait-notice.ts';
 
 export interface VerifiedNode {
   readonly pid: number;

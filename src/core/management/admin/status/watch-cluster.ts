@@ -3,11 +3,11 @@
  * unresponsive node delays a poll by at most a few seconds.
  */
 
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import { overviewOf, type ClusterOverview } from './cluster-overview.js';
-import { describeAnswers, type ClusterStatus } from './cluster-status.js';
-import { NodeContact, pauseAfter } from '../nodes/node-contact.js';
-import type { ManagedCluster } from '../nodes/managed-cluster.js';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import { overviewOf, type ClusterOverview } from './cluster-overview.ts';
+import { describeAnswers, type ClusterStatus } from './cluster-status.ts';
+import { NodeContact, pauseAfter } from '../nodes/node-contact.ts';
+import type { ManagedCluster } from '../nodes/managed-cluster.ts';
 
 export interface WatchOptions {
   /** Returns the time until the next poll. It is called after each poll. */

@@ -1,6 +1,6 @@
 /** Says what the loss of the worst zone would cost, for every front end. This module is pure. */
 
-import type { FlexibleQuorum } from '../../../base/membership.js';
+import type { FlexibleQuorum } from '../../../base/membership.ts';
 import {
   lossCostOf,
   ZONE_LOSS_COSTS,
@@ -8,7 +8,7 @@ import {
   type PlacedMember,
   type Zone,
   type ZoneLossCost,
-} from '../../../base/zones.js';
+} from '../../../base/zones.ts';
 
 export interface ZoneOverview {
   /** Empty if the zone of a member is unknown. */

@@ -3,14 +3,14 @@
 import { hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
-import type { BackupConfig } from '../../../io/config/backup-config.js';
+import type { BackupConfig } from '../../../io/config/backup-config.ts';
 import {
   BACKUPS_FILE,
   readBackupsFile,
   type StoredArchive,
-} from '../../../io/config/backups-file.js';
-import { isForeignArchive } from '../directory/cluster-identity.js';
-import type { Cluster } from '../directory/find-cluster.js';
+} from '../../../io/config/backups-file.ts';
+import { isForeignArchive } from '../directory/cluster-identity.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
 
 /**
  * `unused` means that no archiver has reported the configured archive to this cluster. A `member` is one

@@ -1,10 +1,10 @@
 /** Starts and stops the archiver of a cluster directory as a background process. */
 
-import { omnikv } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { isBucketVariable } from '../../../io/config/bucket-variables.js';
-import { flagsFor } from '../../../io/platform/memory/start-flags.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { isBucketVariable } from '../../../io/config/bucket-variables.ts';
+import { flagsFor } from '../../../io/platform/memory/start-flags.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
 import {
   awaitReplacement,
   startCompanion,
@@ -13,10 +13,10 @@ import {
   type StartCompanionOptions,
   type Started,
   type StopOutcome,
-} from '../companions/companion-process.js';
-import type { Cluster, Place } from '../directory/find-cluster.js';
-import { archiverNames } from '../directory/own-files.js';
-import { findArchiver, isPending, type ArchiverRecord } from '../directory/archiver-record.js';
+} from '../companions/companion-process.ts';
+import type { Cluster, Place } from '../directory/find-cluster.ts';
+import { archiverNames } from '../directory/own-files.ts';
+import { findArchiver, isPending, type ArchiverRecord } from '../directory/archiver-record.ts';
 
 const POLL_MS = 50;
 

@@ -5,25 +5,25 @@ import { access, constants, open, readdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { isAbsolute } from 'node:path';
 
-import type { Companion } from '../../../base/companion.js';
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import { LastReason } from '../../../base/last-reason.js';
-import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
-import type { BackupConfig } from '../../../io/config/backup-config.js';
-import { realScheduler } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { CompanionSupervisor } from '../companions/companion-supervisor.js';
+import type { Companion } from '../../../base/companion.ts';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import { LastReason } from '../../../base/last-reason.ts';
+import { SHUTDOWN_GRACE_MS } from '../../../base/limits.ts';
+import type { BackupConfig } from '../../../io/config/backup-config.ts';
+import { realScheduler } from '../../../io/platform/node/real-time.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { CompanionSupervisor } from '../companions/companion-supervisor.ts';
 import {
   configuredLocation,
   findArchiver,
   isBackupConfigured,
   isLeftAlone,
   isSupervisedNode,
-} from '../directory/archiver-record.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { inspectNodes, signalProcess, waitUntilGone } from '../processes/node-process.js';
-import { ARCHIVER } from './archiver-process.js';
-import { storeBackupConfig, withBackupFlags } from './backup-setup.js';
+} from '../directory/archiver-record.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { inspectNodes, signalProcess, waitUntilGone } from '../processes/node-process.ts';
+import { ARCHIVER } from './archiver-process.ts';
+import { storeBackupConfig, withBackupFlags } from './backup-setup.ts';
 
 const RETRY_MS = 5_000;
 

@@ -5,13 +5,13 @@
 
 import { isAbsolute } from 'node:path';
 
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { formatDuration } from '../../../base/text.js';
-import type { BackupConfig } from '../../../io/config/backup-config.js';
-import { findProgram } from '../../../io/platform/programs/own-programs.js';
-import { awaitReady, companionEnvironment } from '../companions/companion-process.js';
-import { loadSpawner } from '../processes/spawn-detached.js';
-import { ARCHIVER } from './archiver-process.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import { formatDuration } from '../../../base/text.ts';
+import type { BackupConfig } from '../../../io/config/backup-config.ts';
+import { findProgram } from '../../../io/platform/programs/own-programs.ts';
+import { awaitReady, companionEnvironment } from '../companions/companion-process.ts';
+import { loadSpawner } from '../processes/spawn-detached.ts';
+import { ARCHIVER } from './archiver-process.ts';
 
 /** The longest silence. The whole trial takes longer if it must list a large archive. */
 const TRIAL_MS = 20_000;

@@ -7,18 +7,18 @@ import {
   readBackupConfig,
   renderBackupFile,
   type BackupConfig,
-} from '../../../io/config/backup-config.js';
+} from '../../../io/config/backup-config.ts';
 import {
   PATH_VARIABLES,
   PLAIN_VARIABLES,
   type Variables,
-} from '../../../io/config/bucket-variables.js';
-import { requireOwner } from '../../../io/platform/node/ownership.js';
-import { workingDirectory } from '../../../io/platform/surroundings.js';
-import type { Place } from '../directory/find-cluster.js';
-import { removeIfThere, writeSettings } from '../directory/cluster-files.js';
-import { renewIdentity, requireSeparate } from '../directory/cluster-identity.js';
-import { requireBackupNames, requireNames } from '../directory/own-files.js';
+} from '../../../io/config/bucket-variables.ts';
+import { requireOwner } from '../../../io/platform/node/ownership.ts';
+import { workingDirectory } from '../../../io/platform/surroundings.ts';
+import type { Place } from '../directory/find-cluster.ts';
+import { removeIfThere, writeSettings } from '../directory/cluster-files.ts';
+import { renewIdentity, requireSeparate } from '../directory/cluster-identity.ts';
+import { requireBackupNames, requireNames } from '../directory/own-files.ts';
 
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
 export function withBackupFlags(cluster: Place, flags: BackupConfig): BackupConfig {

@@ -2,19 +2,19 @@
 
 import { once } from 'node:events';
 
-import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.js';
+import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../../base/errors.ts';
 import {
   readDirectoryLinks,
   type DirectoryLinks,
-} from '../../../io/platform/node/directory-links.js';
-import { failureFileOf } from '../../../io/config/run-file.js';
-import { machine } from '../../../io/platform/machine.js';
-import { FileLogger } from '../../../io/platform/node/file-logger.js';
-import { requireNode } from '../../../io/platform/node/node-version.js';
-import { nowMs } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import type { ReadyMessage, StartMessage } from './companion-process.js';
+} from '../../../io/platform/node/directory-links.ts';
+import { failureFileOf } from '../../../io/config/run-file.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { FileLogger } from '../../../io/platform/node/file-logger.ts';
+import { requireNode } from '../../../io/platform/node/node-version.ts';
+import { nowMs } from '../../../io/platform/node/real-time.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import type { ReadyMessage, StartMessage } from './companion-process.ts';
 
 const PROGRESS_MS = 1_000;
 

@@ -5,12 +5,12 @@
 
 import { statSync } from 'node:fs';
 
-import { OmnikvError } from '../../../base/errors.js';
-import { isObject, parseJson } from '../../../base/json.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
-import { readIfThere, removeIfThere, writeFileAtomically } from './cluster-files.js';
-import { requireNames } from './own-files.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { isObject, parseJson } from '../../../base/json.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { readIfThere, removeIfThere, writeFileAtomically } from './cluster-files.ts';
+import { requireNames } from './own-files.ts';
 
 /** Returns the mount points by the archives' locations. A damaged file has none. */
 export function readMountPoints(layout: ClusterLayout): Map<string, string> {

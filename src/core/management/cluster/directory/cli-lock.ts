@@ -9,22 +9,22 @@
 
 import { statSync, utimesSync } from 'node:fs';
 
-import { encodeRunDirectoryFile, parseSpawnFile } from '../../../io/config/run-file.js';
-import { hasCode, OmnikvError } from '../../../base/errors.js';
-import { machine } from '../../../io/platform/machine.js';
-import { epochMs, nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import { isOutOfSpace, systemError } from '../../../base/system-error.js';
+import { encodeRunDirectoryFile, parseSpawnFile } from '../../../io/config/run-file.ts';
+import { hasCode, OmnikvError } from '../../../base/errors.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { epochMs, nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import { isOutOfSpace, systemError } from '../../../base/system-error.ts';
 import {
   ensureDirectory,
   readIfThere,
   removeIfThere,
   writeFileAtomically,
-} from './cluster-files.js';
-import { requireSeparate } from './cluster-identity.js';
-import type { Cluster } from './find-cluster.js';
-import { listEntries, writerOf } from './own-files.js';
-import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import { otherOwnerOf, requireOwner } from '../../../io/platform/node/ownership.js';
+} from './cluster-files.ts';
+import { requireSeparate } from './cluster-identity.ts';
+import type { Cluster } from './find-cluster.ts';
+import { listEntries, writerOf } from './own-files.ts';
+import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
+import { otherOwnerOf, requireOwner } from '../../../io/platform/node/ownership.ts';
 
 /** A lock that has not been renewed for this long is stale, even if its holder is alive. */
 export const LOCK_STALE_MS = 10_000;

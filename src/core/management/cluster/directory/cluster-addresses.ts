@@ -3,20 +3,20 @@
  * and the members that were last seen. All clients of one `ClusterLocation` share a book.
  */
 
-import { readCredentials } from '../../../io/certificates/credentials.js';
-import { AddressBook, type MemberList } from '../../../runtime/client/dispatch/address-book.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { formatEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Credentials } from '../../../base/identity.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
+import { readCredentials } from '../../../io/certificates/credentials.ts';
+import { AddressBook, type MemberList } from '../../../runtime/client/dispatch/address-book.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { formatEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Credentials } from '../../../base/identity.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
 import {
   isRemote,
   type Cluster,
   type ClusterLocation,
   type RemoteCluster,
-} from './find-cluster.js';
-import { readKnownMembers, readStoredMembers, writeKnownMembers } from './known-members.js';
+} from './find-cluster.ts';
+import { readKnownMembers, readStoredMembers, writeKnownMembers } from './known-members.ts';
 
 /** The keys are parts that the copies of a `ClusterLocation` share. */
 const books = new WeakMap<object, AddressBook>();

@@ -17,11 +17,11 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { attempt, hasCode, OmnikvError } from '../../../base/errors.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
-import type { FileSystem } from '../../../io/platform/ports/index.js';
-import { systemError } from '../../../base/system-error.js';
-import { replaceFile, temporaryOf } from '../../../io/platform/replace-file.js';
+import { attempt, hasCode, OmnikvError } from '../../../base/errors.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
+import type { FileSystem } from '../../../io/platform/ports/index.ts';
+import { systemError } from '../../../base/system-error.ts';
+import { replaceFile, temporaryOf } from '../../../io/platform/replace-file.ts';
 
 /** Runs `action` and wraps a system error in `OMNIKV_IO`. An `OmnikvError` passes unchanged. */
 export function reading<Result>(path: string, action: () => Result): Result {

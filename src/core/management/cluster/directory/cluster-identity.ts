@@ -14,18 +14,18 @@ import { isAbsolute, join } from 'node:path';
 
 import * as z from 'zod/mini';
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { attempt, OmnikvError } from '../../../base/errors.js';
-import { shellQuote } from '../../../base/text.js';
-import { parseRunFile, type RunFile } from '../../../io/config/run-file.js';
-import { machine } from '../../../io/platform/machine.js';
-import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { systemKind } from '../../../io/platform/system.js';
-import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.js';
-import { holdsCluster, type Place } from './find-cluster.js';
-import { realPathOf } from './ignore-files.js';
-import { ownerOf } from './own-files.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import { attempt, OmnikvError } from '../../../base/errors.ts';
+import { shellQuote } from '../../../base/text.ts';
+import { parseRunFile, type RunFile } from '../../../io/config/run-file.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { otherOwnerOf } from '../../../io/platform/node/ownership.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import { systemKind } from '../../../io/platform/system.ts';
+import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.ts';
+import { holdsCluster, type Place } from './find-cluster.ts';
+import { realPathOf } from './ignore-files.ts';
+import { ownerOf } from './own-files.ts';
 
 const COPY = z.object({
   /** Where the original was. */

@@ -1,9 +1,9 @@
 /** Presents a cluster's address book to the admin module. */
 
-import type { ClusterNetwork } from '../../admin/nodes/managed-cluster.js';
-import { membershipOf, type Membership } from '../../../base/membership.js';
-import { addressBookOf } from './cluster-addresses.js';
-import { isRemote, type ClusterLocation } from './find-cluster.js';
+import type { ClusterNetwork } from '../../admin/nodes/managed-cluster.ts';
+import { membershipOf, type Membership } from '../../../base/membership.ts';
+import { addressBookOf } from './cluster-addresses.ts';
+import { isRemote, type ClusterLocation } from './find-cluster.ts';
 
 export function networkOf(location: ClusterLocation): ClusterNetwork {
   const book = addressBookOf(location);

@@ -4,15 +4,15 @@ import { basename, dirname, join } from 'node:path';
 
 import type * as z from 'zod/mini';
 
-import { attempt, OmnikvError } from '../../../base/errors.js';
-import { isObject, parseJson } from '../../../base/json.js';
-import { readClusterConfig } from '../../../io/config/cluster-config.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { readIfThere, writeFileAtomically } from './cluster-files.js';
-import { mayBeAlive } from './cluster-identity.js';
-import type { Cluster, Place } from './find-cluster.js';
-import { otherLayoutsOf } from './shared-run.js';
+import { attempt, OmnikvError } from '../../../base/errors.ts';
+import { isObject, parseJson } from '../../../base/json.ts';
+import { readClusterConfig } from '../../../io/config/cluster-config.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import { readIfThere, writeFileAtomically } from './cluster-files.ts';
+import { mayBeAlive } from './cluster-identity.ts';
+import type { Cluster, Place } from './find-cluster.ts';
+import { otherLayoutsOf } from './shared-run.ts';
 
 export function writeRecord({ layout, fileSystem }: Place, path: string, record: object): void {
   const text = `${JSON.stringify({ ...record, place: layout.identity }, null, 2)}\n`;

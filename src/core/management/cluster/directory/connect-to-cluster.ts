@@ -1,8 +1,8 @@
 /** Opens a client for the cluster. Every `omnikv get` calls this, so it must load few modules. */
 
-import type { Client, HandleOptions } from '../../../runtime/client/index.js';
-import { addressBookOf } from './cluster-addresses.js';
-import type { ClusterLocation } from './find-cluster.js';
+import type { Client, HandleOptions } from '../../../runtime/client/index.ts';
+import { addressBookOf } from './cluster-addresses.ts';
+import type { ClusterLocation } from './find-cluster.ts';
 
 export async function connectToCluster(
   cluster: ClusterLocation,
@@ -11,6 +11,6 @@ export async function connectToCluster(
     'deadlineMs' | 'signal' | 'isPersistent' | 'maxSessions' | 'onConnected' | 'onlyNode'
   > = {},
 ): Promise<Client> {
-  const { openHandle } = await import('../../../runtime/client/index.js');
+  const { openHandle } = await import('../../../runtime/client/index.ts');
   return openHandle({ ...options, clusterId: cluster.clusterId, nodes: addressBookOf(cluster) });
 }

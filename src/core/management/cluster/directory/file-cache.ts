@@ -6,8 +6,8 @@
  * the file system reports no change time.
  */
 
-import type { NodeConfig } from '../../../io/config/node-config.js';
-import type { Cluster } from './find-cluster.js';
+import type { NodeConfig } from '../../../io/config/node-config.ts';
+import type { Cluster } from './find-cluster.ts';
 
 interface CacheEntry {
   readonly fileVersion: string;
@@ -43,7 +43,7 @@ export async function nodeConfigOf(
   pid: number,
 ): Promise<Pick<NodeConfig, 'omniPaxos' | 'digest' | 'zone' | 'network' | 'http'>> {
   const { fileSystem, layout } = cluster;
-  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.ts');
   return untilChanged(cluster, layout.nodeConfigFile(pid), () => {
     return loadNodeConfig({ fileSystem, layout, pid });
   });

@@ -18,16 +18,16 @@ import {
   type Stats,
 } from 'node:fs';
 
-import { DISK_FOLDER } from '../../../base/disk-folder.js';
-import { attempt } from '../../../base/errors.js';
-import { decodeLeniently } from '../../../base/text/decode.js';
+import { DISK_FOLDER } from '../../../base/disk-folder.ts';
+import { attempt } from '../../../base/errors.ts';
+import { decodeLeniently } from '../../../base/text/decode.ts';
 import {
   describeCertificates,
   isAdoptedKey,
   isRotationFile,
-} from '../../../io/certificates/index.js';
-import { BACKUP_KEYS, REDIS_KEYS } from '../../../io/config/settings-keys.js';
-import type { Place } from './find-cluster.js';
+} from '../../../io/certificates/index.ts';
+import { BACKUP_KEYS, REDIS_KEYS } from '../../../io/config/settings-keys.ts';
+import type { Place } from './find-cluster.ts';
 
 /**
  * omnikv may change an `own` path in any way, and a `foreign` one in none. It may keep using a `shared`

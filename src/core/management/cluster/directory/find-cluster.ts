@@ -8,24 +8,24 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import type { Identity } from '../../../base/identity.js';
-import { readCredentials } from '../../../io/certificates/credentials.js';
-import { parseClusterUrl } from '../../../base/cluster-url.js';
-import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.js';
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import type { Identity } from '../../../base/identity.ts';
+import { readCredentials } from '../../../io/certificates/credentials.ts';
+import { parseClusterUrl } from '../../../base/cluster-url.ts';
+import { parseSeeds, readClusterConfig } from '../../../io/config/cluster-config.ts';
+import { ClusterLayout } from '../../../io/config/cluster-layout.ts';
 import {
   readDirectoryLinks,
   type DirectoryLinks,
-} from '../../../io/platform/node/directory-links.js';
-import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
-import type { FileSystem } from '../../../io/platform/ports/index.js';
-import { socketSurroundings, workingDirectory } from '../../../io/platform/surroundings.js';
-import { requireSystem } from '../../../io/platform/system.js';
-import { reading } from './cluster-files.js';
-import { homeOf } from './cluster-home.js';
+} from '../../../io/platform/node/directory-links.ts';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { attempt, hasCode, OmnikvError, type ErrorId } from '../../../base/errors.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
+import type { FileSystem } from '../../../io/platform/ports/index.ts';
+import { socketSurroundings, workingDirectory } from '../../../io/platform/surroundings.ts';
+import { requireSystem } from '../../../io/platform/system.ts';
+import { reading } from './cluster-files.ts';
+import { homeOf } from './cluster-home.ts';
 
 /** The parts of the process's environment that affect a cluster. */
 export interface ClusterEnvironment {

@@ -6,12 +6,12 @@
 import { chmodSync, lstatSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
-import { hasCode } from '../../../base/errors.js';
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { writing } from './cluster-files.js';
-import { isIgnoreFile } from './ignore-files.js';
-import { FOLDERS, listEntries } from './own-files.js';
+import { hasCode } from '../../../base/errors.ts';
+import { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { writing } from './cluster-files.ts';
+import { isIgnoreFile } from './ignore-files.ts';
+import { FOLDERS, listEntries } from './own-files.ts';
 
 const GROUP_WRITE = 0o020;
 const OTHERS_WRITE = 0o002;

@@ -5,11 +5,11 @@
 
 import { dirname } from 'node:path';
 
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { renderGuestFile } from '../../../io/config/templates.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { ensureDirectory, reading, removeIfThere, writeFileAtomically } from './cluster-files.js';
+import { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { renderGuestFile } from '../../../io/config/templates.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { ensureDirectory, reading, removeIfThere, writeFileAtomically } from './cluster-files.ts';
 
 export interface GuestDirectoryOptions {
   readonly directory: string;

@@ -4,15 +4,15 @@
  * that it still finds the cluster after its seed addresses have left.
  */
 
-import type { MemberList } from '../../../runtime/client/dispatch/address-book.js';
-import { readAddressesFile } from '../../../io/config/addresses-file.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { MAX_PID } from '../../../base/limits.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
-import type { MemberAddress } from '../../../logic/wire/client-messages.js';
-import { ensureDirectory, writeFileAtomically } from './cluster-files.js';
-import type { Cluster } from './find-cluster.js';
+import type { MemberList } from '../../../runtime/client/dispatch/address-book.ts';
+import { readAddressesFile } from '../../../io/config/addresses-file.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { MAX_PID } from '../../../base/limits.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { otherOwnerOf } from '../../../io/platform/node/ownership.ts';
+import type { MemberAddress } from '../../../logic/wire/client-messages.ts';
+import { ensureDirectory, writeFileAtomically } from './cluster-files.ts';
+import type { Cluster } from './find-cluster.ts';
 
 /** Returns the most recent list that a node in this directory has stored. */
 export function readStoredMembers({ layout, pids }: Cluster): MemberList | undefined {

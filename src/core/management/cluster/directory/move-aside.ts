@@ -23,11 +23,11 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
-import { DISK_FOLDER } from '../../../base/disk-folder.js';
-import { hasCode, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { commandLine } from '../../../base/text.js';
-import { machine } from '../../../io/platform/machine.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
+import { DISK_FOLDER } from '../../../base/disk-folder.ts';
+import { hasCode, OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { commandLine } from '../../../base/text.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
 import {
   ensureDirectory,
   listIfThere,
@@ -35,9 +35,9 @@ import {
   removeIfEmpty,
   writeFileAtomically,
   writing,
-} from './cluster-files.js';
-import type { Cluster } from './find-cluster.js';
-import type { Entry } from './own-files.js';
+} from './cluster-files.ts';
+import type { Cluster } from './find-cluster.ts';
+import type { Entry } from './own-files.ts';
 
 export interface Move {
   readonly from: string;

@@ -3,13 +3,13 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { machine } from '../../../io/platform/machine.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { isLink, namesIn, removeIfEmpty, removeIfThere, writing } from './cluster-files.js';
-import { isNested, markerOf, nestedIn } from './cluster-home.js';
-import { refreshIgnoreFiles } from './ignore-files.js';
-import { listEntries, listOwn } from './own-files.js';
+import { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { isLink, namesIn, removeIfEmpty, removeIfThere, writing } from './cluster-files.ts';
+import { isNested, markerOf, nestedIn } from './cluster-home.ts';
+import { refreshIgnoreFiles } from './ignore-files.ts';
+import { listEntries, listOwn } from './own-files.ts';
 
 const MARKER_TEXT = "While this file exists, omnikv finds this folder's cluster from its parent.\n";
 

@@ -18,13 +18,13 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
-import { attempt, OmnikvError } from '../../../base/errors.js';
-import { shellQuote } from '../../../base/text.js';
-import { machine } from '../../../io/platform/machine.js';
-import { ensureDirectory, isLink, namesIn, removeIfEmpty, writing } from './cluster-files.js';
-import { Evidence, isUnused } from './file-proofs.js';
-import type { Place } from './find-cluster.js';
-import { listEntries } from './own-files.js';
+import { attempt, OmnikvError } from '../../../base/errors.ts';
+import { shellQuote } from '../../../base/text.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { ensureDirectory, isLink, namesIn, removeIfEmpty, writing } from './cluster-files.ts';
+import { Evidence, isUnused } from './file-proofs.ts';
+import type { Place } from './find-cluster.ts';
+import { listEntries } from './own-files.ts';
 
 /** For each new node that needs one, the folder in which it gets a folder of its own. */
 export type DiskPlan = ReadonlyMap<number, string>;

@@ -1,16 +1,16 @@
 /** The TCP ports in the files of a directory's nodes, and the conflicts between them. */
 
-import { advice, omnikv } from '../../../base/advice/index.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
 import {
   formatEndpoint,
   isWildcard,
   tcpEndpoint,
   type TcpEndpoint,
-} from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { nodeConfigOf } from './file-cache.js';
-import type { Cluster } from './find-cluster.js';
-import { portTakerOf } from './port-taker.js';
+} from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { nodeConfigOf } from './file-cache.ts';
+import type { Cluster } from './find-cluster.ts';
+import { portTakerOf } from './port-taker.ts';
 
 export interface NodePort {
   readonly pid: number;

@@ -8,12 +8,12 @@
 
 import { join } from 'node:path';
 
-import { nameTaken } from '../../../base/name-taken.js';
-import { FOLDERS, type ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { crashFileOf } from '../../../io/platform/node/file-logger.js';
-import { listIfThere } from './cluster-files.js';
-import { Evidence, PROOFS, type Owner, type Proof } from './file-proofs.js';
-import type { Place } from './find-cluster.js';
+import { nameTaken } from '../../../base/name-taken.ts';
+import { FOLDERS, type ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { crashFileOf } from '../../../io/platform/node/file-logger.ts';
+import { listIfThere } from './cluster-files.ts';
+import { Evidence, PROOFS, type Owner, type Proof } from './file-proofs.ts';
+import type { Place } from './find-cluster.ts';
 
 export { FOLDERS };
 

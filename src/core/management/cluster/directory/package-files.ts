@@ -7,10 +7,10 @@ import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import * as z from 'zod/mini';
 
-import { attempt, OmnikvError } from '../../../base/errors.js';
-import { printable } from '../../../base/text.js';
-import { textOf } from './cluster-files.js';
-import { projectsAround, realPathOf } from './ignore-files.js';
+import { attempt, OmnikvError } from '../../../base/errors.ts';
+import { printable } from '../../../base/text.ts';
+import { textOf } from './cluster-files.ts';
+import { projectsAround, realPathOf } from './ignore-files.ts';
 
 /** Only a package that has a name and is not private can be published. */
 const MANIFEST = z.object({

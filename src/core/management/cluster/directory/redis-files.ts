@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 
-import { advice, omnikv, renderAdvice, type Advice } from '../../../base/advice/index.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { namesIn } from './cluster-files.js';
+import { advice, omnikv, renderAdvice, type Advice } from '../../../base/advice/index.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { namesIn } from './cluster-files.ts';
 
 /**
  * Says how to import the Redis files beside a new cluster, or returns undefined if there are none.

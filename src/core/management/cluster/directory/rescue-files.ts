@@ -3,10 +3,10 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 
-import { GUARD_FILE } from '../../../io/platform/ports/index.js';
-import { listIfThere, reading } from './cluster-files.js';
-import type { Place } from './find-cluster.js';
-import { clusterNames, findTaken, listOwn, listReplaced, nodeNames } from './own-files.js';
+import { GUARD_FILE } from '../../../io/platform/ports/index.ts';
+import { listIfThere, reading } from './cluster-files.ts';
+import type { Place } from './find-cluster.ts';
+import { clusterNames, findTaken, listOwn, listReplaced, nodeNames } from './own-files.ts';
 
 /** The names in `data/` that hold the data of a node, however damaged. */
 export function nodeDataNames(place: Place): readonly string[] {

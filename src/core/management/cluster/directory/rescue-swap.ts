@@ -15,9 +15,9 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import * as z from 'zod/mini';
 
-import { hasCode, OmnikvError } from '../../../base/errors.js';
-import { parseJson } from '../../../base/json.js';
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { hasCode, OmnikvError } from '../../../base/errors.ts';
+import { parseJson } from '../../../base/json.ts';
+import { ClusterLayout } from '../../../io/config/cluster-layout.ts';
 import {
   ensureDirectory,
   listIfThere,
@@ -26,8 +26,8 @@ import {
   requireLinkTarget,
   writeFileAtomically,
   writing,
-} from './cluster-files.js';
-import type { Cluster } from './find-cluster.js';
+} from './cluster-files.ts';
+import type { Cluster } from './find-cluster.ts';
 
 type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
 

@@ -1,12 +1,12 @@
 /** Lets a directory find the processes that another one has started on the same data (S17). */
 
-import { attempt } from '../../../base/errors.js';
-import { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { encodeSocketPointer } from '../../../io/config/socket-pointer.js';
-import { otherOwnerOf } from '../../../io/platform/node/ownership.js';
-import { ensureDirectory, writeFileAtomically } from './cluster-files.js';
-import { identifyCluster, liveRunFiles } from './cluster-identity.js';
-import type { Place } from './find-cluster.js';
+import { attempt } from '../../../base/errors.ts';
+import { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { encodeSocketPointer } from '../../../io/config/socket-pointer.ts';
+import { otherOwnerOf } from '../../../io/platform/node/ownership.ts';
+import { ensureDirectory, writeFileAtomically } from './cluster-files.ts';
+import { identifyCluster, liveRunFiles } from './cluster-identity.ts';
+import type { Place } from './find-cluster.ts';
 
 export function otherLayoutsOf(place: Place): readonly ClusterLayout[] {
   const { fileSystem } = place;

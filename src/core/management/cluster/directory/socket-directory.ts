@@ -10,17 +10,17 @@
 import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
 
-import { socketName } from '../../../io/config/cluster-layout.js';
-import { readDirectoryLinks } from '../../../io/platform/node/directory-links.js';
-import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_PID } from '../../../base/limits.js';
-import { maxSocketPathBytes } from '../../../io/platform/system.js';
-import { refusalOf, tryPrivateDirectory } from '../../../io/platform/node/private-directory.js';
-import { socketRefusal } from '../../../io/platform/node/socket-probe.js';
-import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.js';
-import type { Cluster } from './find-cluster.js';
-import { announceSockets } from './shared-run.js';
+import { socketName } from '../../../io/config/cluster-layout.ts';
+import { readDirectoryLinks } from '../../../io/platform/node/directory-links.ts';
+import { encodeSocketPointer, readSocketPointer } from '../../../io/config/socket-pointer.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_PID } from '../../../base/limits.ts';
+import { maxSocketPathBytes } from '../../../io/platform/system.ts';
+import { refusalOf, tryPrivateDirectory } from '../../../io/platform/node/private-directory.ts';
+import { socketRefusal } from '../../../io/platform/node/socket-probe.ts';
+import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.ts';
+import type { Cluster } from './find-cluster.ts';
+import { announceSockets } from './shared-run.ts';
 
 type PlacedCluster = Pick<Cluster, 'layout' | 'environment' | 'fileSystem'>;
 

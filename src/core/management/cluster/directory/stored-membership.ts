@@ -1,6 +1,6 @@
-import { membershipOf, type Membership } from '../../../base/membership.js';
-import { nodeConfigOf, untilChanged } from './file-cache.js';
-import type { Cluster } from './find-cluster.js';
+import { membershipOf, type Membership } from '../../../base/membership.ts';
+import { nodeConfigOf, untilChanged } from './file-cache.ts';
+import type { Cluster } from './find-cluster.ts';
 
 /**
  * Derives the membership from the files alone: every node in the cluster directory counts as a
@@ -12,7 +12,7 @@ import type { Cluster } from './find-cluster.js';
  */
 export async function membersByFiles(cluster: Cluster): Promise<Membership> {
   const { fileSystem, layout, pids } = cluster;
-  const { readMembershipFile } = await import('../../../io/storage/index.js');
+  const { readMembershipFile } = await import('../../../io/storage/index.ts');
   const attempts = [
     ...pids.map((pid) => () => {
       const data = layout.nodeDataDirectory(pid);

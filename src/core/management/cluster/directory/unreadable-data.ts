@@ -1,7 +1,7 @@
-import { OmnikvError } from '../../../base/errors.js';
-import { isShortage } from '../../../base/system-error.js';
-import { listIfThere, reading } from './cluster-files.js';
-import type { Cluster } from './find-cluster.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { isShortage } from '../../../base/system-error.ts';
+import { listIfThere, reading } from './cluster-files.ts';
+import type { Cluster } from './find-cluster.ts';
 
 /**
  * Returns the error if a node's data directory exists but cannot be read, as on a failed disk. Such a

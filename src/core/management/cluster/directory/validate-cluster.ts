@@ -6,12 +6,12 @@
  * because a node sees only its own file.
  */
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../../base/errors.js';
-import type { NodeConfig } from '../../../io/config/node-config.js';
-import { differenceOf } from '../../../base/membership.js';
-import type { Cluster } from './find-cluster.js';
-import { configuredPorts, portConflict } from './node-ports.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../../base/errors.ts';
+import type { NodeConfig } from '../../../io/config/node-config.ts';
+import { differenceOf } from '../../../base/membership.ts';
+import type { Cluster } from './find-cluster.ts';
+import { configuredPorts, portConflict } from './node-ports.ts';
 
 export interface ConfigReport {
   readonly pid: number;
@@ -22,8 +22,8 @@ export interface ConfigReport {
 
 export async function validateCluster(cluster: Cluster): Promise<readonly ConfigReport[]> {
   const { fileSystem, layout, pids } = cluster;
-  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
-  const { readMembershipFile, membershipRefusal } = await import('../../../io/storage/index.js');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.ts');
+  const { readMembershipFile, membershipRefusal } = await import('../../../io/storage/index.ts');
   const attempts = pids.map((pid) => attempt(() => loadNodeConfig({ fileSystem, layout, pid })));
   const written = pids.map((pid) => {
     const stored = attempt(() => readMembershipFile(fileSystem, layout.nodeDataDirectory(pid)));

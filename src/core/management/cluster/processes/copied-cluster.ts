@@ -15,20 +15,20 @@ import {
   restoreInPlace,
   restoreShortLog,
   type Advice,
-} from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Configuration } from '../../../base/membership.js';
+} from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Configuration } from '../../../base/membership.ts';
 import {
   compareBallots,
   compareLogs,
   FIRST_N,
   type Ballot,
-} from '../../../logic/omnipaxos/model/ballot.js';
-import type { LogVerification } from '../../../io/storage/index.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { forgetRunFile, readRunFile } from './node-process.js';
-import { membersByFiles } from '../directory/stored-membership.js';
-import { unreadableData } from '../directory/unreadable-data.js';
+} from '../../../logic/omnipaxos/model/ballot.ts';
+import type { LogVerification } from '../../../io/storage/index.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { forgetRunFile, readRunFile } from './node-process.ts';
+import { membersByFiles } from '../directory/stored-membership.ts';
+import { unreadableData } from '../directory/unreadable-data.ts';
 
 type StoredState = LogVerification['state'];
 
@@ -39,7 +39,7 @@ type StoredState = LogVerification['state'];
 export async function checkCopy(cluster: Cluster): Promise<void> {
   const copied = cluster.pids.filter((pid) => isCopied(cluster, pid));
   if (copied.length === 0) return;
-  const { verifyLog } = await import('../../../io/storage/index.js');
+  const { verifyLog } = await import('../../../io/storage/index.ts');
   const { fileSystem, layout } = cluster;
   const states = new Map<number, StoredState>();
   const damaged = new Map<number, LogVerification>();

@@ -14,11 +14,11 @@ import {
   showLogs,
   startNodes,
   type Advice,
-} from '../../../base/advice/index.js';
-import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
-import { adviceFor, isErrorId } from '../../../base/errors.js';
-import { adviceForErrno } from '../../../base/system-error.js';
-import { printable } from '../../../base/text.js';
+} from '../../../base/advice/index.ts';
+import type { NodeFailure } from '../../admin/nodes/managed-cluster.ts';
+import { adviceFor, isErrorId } from '../../../base/errors.ts';
+import { adviceForErrno } from '../../../base/system-error.ts';
+import { printable } from '../../../base/text.ts';
 
 export interface ExitTraces {
   readonly pid: number;

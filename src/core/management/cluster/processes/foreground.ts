@@ -8,19 +8,19 @@
 
 import { once } from 'node:events';
 
-import { showLogs } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { launchNodes, type LaunchedNode } from './launch-nodes.js';
-import { awaitReadiness } from './readiness.js';
+import { showLogs } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { launchNodes, type LaunchedNode } from './launch-nodes.ts';
+import { awaitReadiness } from './readiness.ts';
 import {
   requireNoneRunning,
   reportReadiness,
   type StartOptions,
   type StartReport,
-} from './start-nodes.js';
-import { stopNodes, type StopReport } from './stop-nodes.js';
-import { recordExit } from './node-failure.js';
+} from './start-nodes.ts';
+import { stopNodes, type StopReport } from './stop-nodes.ts';
+import { recordExit } from './node-failure.ts';
 
 export interface ForegroundOptions extends StartOptions {
   /** Stops the nodes when it is aborted, as on Ctrl-C. */

@@ -6,27 +6,27 @@
  * spawns, whereas a fault of a node's data (P10) or of its log file affects only that node.
  */
 
-import { replaceLostData, startNodes } from '../../../base/advice/index.js';
-import { adviceOf, EXIT, OmnikvError } from '../../../base/errors.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { withCliLock } from '../directory/cli-lock.js';
-import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import { ensureDirectory } from '../directory/cluster-files.js';
-import { renewIdentity } from '../directory/cluster-identity.js';
-import { checkCopy } from './copied-cluster.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import { replaceLostData, startNodes } from '../../../base/advice/index.ts';
+import { adviceOf, EXIT, OmnikvError } from '../../../base/errors.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import { withCliLock } from '../directory/cli-lock.ts';
+import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
+import { ensureDirectory } from '../directory/cluster-files.ts';
+import { renewIdentity } from '../directory/cluster-identity.ts';
+import { checkCopy } from './copied-cluster.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
 import {
   inspectNodes,
   isLive,
   STALE_ADVICE,
   waitUntilGone,
   type NodeProcess,
-} from './node-process.js';
-import { prepareSocketDirectory } from '../directory/socket-directory.js';
-import { createLogFile, spawnNode, type SpawnedNode } from './spawn-node.js';
-import { unreadableData } from '../directory/unreadable-data.js';
-import { combinedError, validateCluster } from '../directory/validate-cluster.js';
-import { recordExit } from './node-failure.js';
+} from './node-process.ts';
+import { prepareSocketDirectory } from '../directory/socket-directory.ts';
+import { createLogFile, spawnNode, type SpawnedNode } from './spawn-node.ts';
+import { unreadableData } from '../directory/unreadable-data.ts';
+import { combinedError, validateCluster } from '../directory/validate-cluster.ts';
+import { recordExit } from './node-failure.ts';
 
 export interface LaunchOptions {
   readonly pids: readonly number[];
@@ -99,7 +99,7 @@ async function launchOne(
       ? staleError(pid, process.problem)
       : (fileErrors.get(pid) ?? dataError(cluster, pid));
   if (error !== undefined) return { kind: 'refused', pid, error };
-  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.ts');
   const { loggerFile } = loadNodeConfig({
     fileSystem: cluster.fileSystem,
     layout: cluster.layout,

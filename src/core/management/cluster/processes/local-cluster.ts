@@ -5,25 +5,25 @@
 
 import { existsSync } from 'node:fs';
 
-import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.js';
-import { encodeLinksFile, readLinksFile, type LinksFile } from '../../../io/config/links-file.js';
-import { formatEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { machine } from '../../../io/platform/machine.js';
-import { acceptsConnections } from '../../../io/platform/node/socket-probe.js';
-import { describeArchiver } from '../directory/archiver-record.js';
-import { withCliLock } from '../directory/cli-lock.js';
-import { reading, writeFileAtomically } from '../directory/cluster-files.js';
-import { connectToCluster } from '../directory/connect-to-cluster.js';
-import { nodeConfigOf } from '../directory/file-cache.js';
-import { findCluster, type Cluster, type FindClusterOptions } from '../directory/find-cluster.js';
-import { knownMembership, networkOf } from '../directory/cluster-network.js';
-import { portTakerOf } from '../directory/port-taker.js';
-import { membersByFiles } from '../directory/stored-membership.js';
-import { unreadableData } from '../directory/unreadable-data.js';
-import { checkNodeFiles } from '../directory/validate-cluster.js';
-import { inspectNode, type NodeProcess } from './node-process.js';
-import { findFailure } from './node-failure.js';
+import type { ManagedCluster, NodeAnswer, NodeDetails } from '../../admin/nodes/managed-cluster.ts';
+import { encodeLinksFile, readLinksFile, type LinksFile } from '../../../io/config/links-file.ts';
+import { formatEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { acceptsConnections } from '../../../io/platform/node/socket-probe.ts';
+import { describeArchiver } from '../directory/archiver-record.ts';
+import { withCliLock } from '../directory/cli-lock.ts';
+import { reading, writeFileAtomically } from '../directory/cluster-files.ts';
+import { connectToCluster } from '../directory/connect-to-cluster.ts';
+import { nodeConfigOf } from '../directory/file-cache.ts';
+import { findCluster, type Cluster, type FindClusterOptions } from '../directory/find-cluster.ts';
+import { knownMembership, networkOf } from '../directory/cluster-network.ts';
+import { portTakerOf } from '../directory/port-taker.ts';
+import { membersByFiles } from '../directory/stored-membership.ts';
+import { unreadableData } from '../directory/unreadable-data.ts';
+import { checkNodeFiles } from '../directory/validate-cluster.ts';
+import { inspectNode, type NodeProcess } from './node-process.ts';
+import { findFailure } from './node-failure.ts';
 
 export type LocalCluster = Cluster & ManagedCluster;
 

@@ -9,22 +9,22 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { forNode } from '../../../base/advice/index.js';
-import type { NodeFailure } from '../../admin/nodes/managed-cluster.js';
+import { forNode } from '../../../base/advice/index.ts';
+import type { NodeFailure } from '../../admin/nodes/managed-cluster.ts';
 import {
   encodeRunDirectoryFile,
   failureFileOf,
   parseFailureFile,
   parseSpawnRecord,
   type SpawnRecord,
-} from '../../../io/config/run-file.js';
-import { adviceFor } from '../../../base/errors.js';
-import { machine } from '../../../io/platform/machine.js';
-import { crashFileOf } from '../../../io/platform/node/file-logger.js';
-import { readIfThere, writeFileAtomically } from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { exitCauseOf } from './exit-cause.js';
-import { forgetProcess, readRunFile } from './node-process.js';
+} from '../../../io/config/run-file.ts';
+import { adviceFor } from '../../../base/errors.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { crashFileOf } from '../../../io/platform/node/file-logger.ts';
+import { readIfThere, writeFileAtomically } from '../directory/cluster-files.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { exitCauseOf } from './exit-cause.ts';
+import { forgetProcess, readRunFile } from './node-process.ts';
 
 /** V8 prints a few kilobytes when it aborts. */
 const TAIL_BYTES = 32 * 1024;

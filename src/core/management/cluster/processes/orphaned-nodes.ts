@@ -7,13 +7,13 @@
 
 import { existsSync } from 'node:fs';
 
-import { OmnikvError } from '../../../base/errors.js';
-import { machine } from '../../../io/platform/machine.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { unreadableData } from '../directory/unreadable-data.js';
-import { waitUntilGone } from './node-process.js';
-import { nodesSpawnedIn } from './process-search.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { unreadableData } from '../directory/unreadable-data.ts';
+import { waitUntilGone } from './node-process.ts';
+import { nodesSpawnedIn } from './process-search.ts';
 
 /** The limit leaves time for an overloaded host. A node that has exited is not waited for. */
 const EXIT_TIMEOUT_MS = 10_000;

@@ -5,11 +5,11 @@
  * out of date (S3). Either all of the given nodes are paused, or none.
  */
 
-import { recoverNodes } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { withCliLock } from '../directory/cli-lock.js';
-import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import { recoverNodes } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { withCliLock } from '../directory/cli-lock.ts';
+import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
 import {
   HUNG_DISK_ADVICE,
   inspectNode,
@@ -18,8 +18,8 @@ import {
   waitUntilGone,
   waitUntilStopped,
   type LiveProcess,
-} from './node-process.js';
-import { staleSignalError } from './stop-nodes.js';
+} from './node-process.ts';
+import { staleSignalError } from './stop-nodes.ts';
 
 export interface PauseOptions {
   /** Node ids. The caller has already resolved selectors such as `leader`. */

@@ -9,13 +9,13 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { attempt } from '../../../base/errors.js';
-import type { HeldDirectories } from '../../../io/platform/ports/held-directories.js';
-import { machine } from '../../../io/platform/machine.js';
-import type { NodeCommand, ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { namesIn } from '../directory/cluster-files.js';
-import type { Cluster, Place } from '../directory/find-cluster.js';
-import { ownerOf } from '../directory/own-files.js';
+import { attempt } from '../../../base/errors.ts';
+import type { HeldDirectories } from '../../../io/platform/ports/held-directories.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import type { NodeCommand, ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import { namesIn } from '../directory/cluster-files.ts';
+import type { Cluster, Place } from '../directory/find-cluster.ts';
+import { ownerOf } from '../directory/own-files.ts';
 
 export type SearchResult =
   | { readonly kind: 'found'; readonly identity: ProcessIdentity }

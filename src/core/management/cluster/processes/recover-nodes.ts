@@ -6,11 +6,11 @@
  * up.
  */
 
-import { joinAdvice, type Advice } from '../../../base/advice/index.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { launchNodes, type LaunchedNode } from './launch-nodes.js';
-import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
-import { reportReadiness, type StartOptions, type StartReport } from './start-nodes.js';
+import { joinAdvice, type Advice } from '../../../base/advice/index.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { launchNodes, type LaunchedNode } from './launch-nodes.ts';
+import { awaitReadiness, quorumNote, type Readiness } from './readiness.ts';
+import { reportReadiness, type StartOptions, type StartReport } from './start-nodes.ts';
 
 export interface RecoveredNode {
   readonly pid: number;

@@ -6,13 +6,13 @@
 
 import { unlink, writeFile } from 'node:fs/promises';
 
-import { advice, again, omnikv, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import { unsavedDataOf, type UnsavedData } from '../../admin/status/unsaved-data.js';
-import { NodeContact } from '../../admin/nodes/node-contact.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { manage } from './local-cluster.js';
+import { advice, again, omnikv, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import { unsavedDataOf, type UnsavedData } from '../../admin/status/unsaved-data.ts';
+import { NodeContact } from '../../admin/nodes/node-contact.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { manage } from './local-cluster.ts';
 
 /** How long a node may take to answer, to check one more segment, and to overcome a repair's obstacle. */
 const WAIT_MS = 3_000;

@@ -6,26 +6,26 @@
  * stops. If it is interrupted, it still restarts the node that it has stopped.
  */
 
-import { advice, omnikv, UPGRADE_NODES } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { waitNotice } from '../../admin/nodes/wait-notice.js';
-import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.js';
-import { quorumLossOf, type QuorumLoss } from '../../admin/status/quorum-loss.js';
+import { advice, omnikv, UPGRADE_NODES } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { DEFAULT_START_TIMEOUT_MS } from '../../../base/limits.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { waitNotice } from '../../admin/nodes/wait-notice.ts';
+import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.ts';
+import { quorumLossOf, type QuorumLoss } from '../../admin/status/quorum-loss.ts';
 import {
   startNodes,
   type StartedNode,
   type StartOptions,
   type StartReport,
-} from './start-nodes.js';
-import { requireSavedData } from './require-saved-data.js';
-import { requireStartable } from './start-obstacles.js';
-import { stopNodes } from './stop-nodes.js';
-import { requireValid } from '../directory/validate-cluster.js';
-import { inspectNodes, isLive } from './node-process.js';
-import { manage } from './local-cluster.js';
+} from './start-nodes.ts';
+import { requireSavedData } from './require-saved-data.ts';
+import { requireStartable } from './start-obstacles.ts';
+import { stopNodes } from './stop-nodes.ts';
+import { requireValid } from '../directory/validate-cluster.ts';
+import { inspectNodes, isLive } from './node-process.ts';
+import { manage } from './local-cluster.ts';
 
 export interface RestartOptions extends StartOptions {
   /** `rolling` restarts one node at a time, the leader last, and waits for each to catch up. */

@@ -5,12 +5,12 @@
  * command's pause must not have to wait for that command.
  */
 
-import type { Cluster } from '../directory/find-cluster.js';
-import { tellNodes } from '../../admin/faults/link-faults.js';
-import { inspectNode, signalProcess, waitUntilContinued } from './node-process.js';
-import type { PauseOptions } from './pause-nodes.js';
-import { staleSignalError } from './stop-nodes.js';
-import { manage } from './local-cluster.js';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { tellNodes } from '../../admin/faults/link-faults.ts';
+import { inspectNode, signalProcess, waitUntilContinued } from './node-process.ts';
+import type { PauseOptions } from './pause-nodes.ts';
+import { staleSignalError } from './stop-nodes.ts';
+import { manage } from './local-cluster.ts';
 
 export interface ResumedNode {
   readonly pid: number;

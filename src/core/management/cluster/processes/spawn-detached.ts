@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Options } from 'execa';
 
-import { spawn, type ChildProcess } from '../../../io/platform/node/without-execa.js';
+import { spawn, type ChildProcess } from '../../../io/platform/node/without-execa.ts';
 
 export interface Detached {
   /** The child has no `pid` if it could not be started, and must then not be signalled. */

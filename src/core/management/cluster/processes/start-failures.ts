@@ -1,10 +1,10 @@
 /** Turns the failures of several nodes into the one error of a command. */
 
-import { advice, forNode, omnikv, type Advice } from '../../../base/advice/index.js';
-import { adviceOf, OmnikvError } from '../../../base/errors.js';
-import { nodeConfigOf } from '../directory/file-cache.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { unreadableData } from '../directory/unreadable-data.js';
+import { advice, forNode, omnikv, type Advice } from '../../../base/advice/index.ts';
+import { adviceOf, OmnikvError } from '../../../base/errors.ts';
+import { nodeConfigOf } from '../directory/file-cache.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { unreadableData } from '../directory/unreadable-data.ts';
 
 export interface StartFailure {
   readonly pid: number;

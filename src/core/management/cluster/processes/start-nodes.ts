@@ -3,15 +3,15 @@
  * that are already running are left alone.
  */
 
-import { stopNodes, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { inspectReadable, launchNodes, type LaunchedNode } from './launch-nodes.js';
-import { awaitReadiness, quorumNote, type Readiness } from './readiness.js';
-import { launchError } from './start-failures.js';
-import { membersByFiles } from '../directory/stored-membership.js';
-import { quorumSizeOf } from '../../admin/nodes/current-members.js';
+import { stopNodes, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { inspectReadable, launchNodes, type LaunchedNode } from './launch-nodes.ts';
+import { awaitReadiness, quorumNote, type Readiness } from './readiness.ts';
+import { launchError } from './start-failures.ts';
+import { membersByFiles } from '../directory/stored-membership.ts';
+import { quorumSizeOf } from '../../admin/nodes/current-members.ts';
 
 export interface StartOptions {
   /** Node ids. The caller has already resolved selectors such as `leader`. */

@@ -8,23 +8,23 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 
-import { advice, restartNodes } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { DEFAULT_START_TIMEOUT_MS, MIN_OPEN_FILES } from '../../../base/limits.js';
-import { machine } from '../../../io/platform/machine.js';
-import { requireLinkTarget, writing } from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import { advice, restartNodes } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { DEFAULT_START_TIMEOUT_MS, MIN_OPEN_FILES } from '../../../base/limits.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { requireLinkTarget, writing } from '../directory/cluster-files.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
 import {
   configuredPorts,
   describePort,
   portConflict,
   wasSupervised,
   type NodePort,
-} from '../directory/node-ports.js';
-import { cannotStart, dataError, inspectReadable } from './launch-nodes.js';
-import { isLive, type NodeProcess } from './node-process.js';
-import { findServer, nodeEnvironment } from './spawn-node.js';
-import { combineFailures, type StartFailure } from './start-failures.js';
+} from '../directory/node-ports.ts';
+import { cannotStart, dataError, inspectReadable } from './launch-nodes.ts';
+import { isLive, type NodeProcess } from './node-process.ts';
+import { findServer, nodeEnvironment } from './spawn-node.ts';
+import { combineFailures, type StartFailure } from './start-failures.ts';
 
 type Processes = ReadonlyMap<number, NodeProcess>;
 
@@ -105,8 +105,8 @@ async function requireFiles(
   { isDown }: { readonly isDown: boolean },
 ): Promise<void> {
   const { fileSystem, layout, clusterId } = cluster;
-  const { checkDirectory, readIdentity, verifyLog } = await import('../../../io/storage/index.js');
-  const { loadNodeConfig } = await import('../../../io/config/node-config.js');
+  const { checkDirectory, readIdentity, verifyLog } = await import('../../../io/storage/index.ts');
+  const { loadNodeConfig } = await import('../../../io/config/node-config.ts');
   const config = loadNodeConfig({ fileSystem, layout, pid });
   const path = layout.nodeDataDirectory(pid);
   requireWritable(config.loggerFile);
@@ -122,7 +122,7 @@ async function requireFiles(
     throw new OmnikvError('OMNIKV_CORRUPT_DATA', what.startsWith(path) ? what : `${file}: ${what}`);
   }
   if (config.network === undefined) return;
-  const { readAuthority, readNodeCredentials } = await import('../../../io/certificates/index.js');
+  const { readAuthority, readNodeCredentials } = await import('../../../io/certificates/index.ts');
   // A node creates the certificates that are missing, and needs the authority's key for that.
   if (existsSync(layout.nodeCredentialsFile(pid))) readNodeCredentials(layout, clusterId, pid);
   else if (existsSync(layout.authorityFile)) readAuthority(layout);
@@ -154,7 +154,7 @@ function mayHold(process: NodeProcess | undefined, { endpoint }: NodePort): bool
 }
 
 async function requireFree(port: NodePort): Promise<void> {
-  const { bind, MissingAddressError } = await import('../../../io/transport/port/bind.js');
+  const { bind, MissingAddressError } = await import('../../../io/transport/port/bind.ts');
   const server = createServer((socket) => socket.destroy());
   const remedy = `Stop the program that uses the port, or choose another in ${describePort(port)}.`;
   try {

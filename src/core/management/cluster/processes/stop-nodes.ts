@@ -6,11 +6,11 @@
  * graceful stop waits for the nodes to exit (S8).
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
-import { withCliLock } from '../directory/cli-lock.js';
-import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import type { Cluster } from '../directory/find-cluster.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { SHUTDOWN_GRACE_MS } from '../../../base/limits.ts';
+import { withCliLock } from '../directory/cli-lock.ts';
+import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
 import {
   forgetProcess,
   HUNG_DISK_ADVICE,
@@ -20,8 +20,8 @@ import {
   STALE_ADVICE,
   waitUntilGone,
   type LiveProcess,
-} from './node-process.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
+} from './node-process.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
 
 export interface StopOptions {
   /** Node ids. The caller has already resolved selectors such as `leader`. */

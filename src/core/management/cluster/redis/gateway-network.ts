@@ -2,22 +2,22 @@
 
 import { hostname } from 'node:os';
 
-import { advice, omnikv, type Advice } from '../../../base/advice/index.js';
+import { advice, omnikv, type Advice } from '../../../base/advice/index.ts';
 import {
   readServerCertificate,
   type CertificateFiles,
-} from '../../../io/certificates/server-certificate.js';
-import { loadNodeConfig } from '../../../io/config/node-config.js';
-import { DEFAULT_REDIS_PORT, type RedisConfig } from '../../../io/config/redis-config.js';
+} from '../../../io/certificates/server-certificate.ts';
+import { loadNodeConfig } from '../../../io/config/node-config.ts';
+import { DEFAULT_REDIS_PORT, type RedisConfig } from '../../../io/config/redis-config.ts';
 import {
   formatEndpoint,
   isWildcard,
   parseTcpEndpoint,
   tcpEndpoint,
   type TcpEndpoint,
-} from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Cluster } from '../directory/find-cluster.js';
+} from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
 
 export interface GatewayNetwork {
   readonly listen: TcpEndpoint;

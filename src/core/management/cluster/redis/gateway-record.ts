@@ -2,19 +2,19 @@
 
 import * as z from 'zod/mini';
 
-import { PROCESS } from '../../../io/config/run-file.js';
-import { machine } from '../../../io/platform/machine.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
-import { socketSurroundings } from '../../../io/platform/surroundings.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import { readRecord, writeRecord } from '../directory/companion-record.js';
-import { removeIfThere } from '../directory/cluster-files.js';
+import { PROCESS } from '../../../io/config/run-file.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { socketSurroundings } from '../../../io/platform/surroundings.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import { readRecord, writeRecord } from '../directory/companion-record.ts';
+import { removeIfThere } from '../directory/cluster-files.ts';
 import {
   isRemote,
   type Cluster,
   type ClusterLocation,
   type Place,
-} from '../directory/find-cluster.js';
+} from '../directory/find-cluster.ts';
 
 export interface GatewayAddress {
   /** The absolute path of the Unix socket. */

@@ -4,19 +4,19 @@ import { closeSync, openSync, readSync, statSync, type Stats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
-import { omnikv } from '../../../base/advice/index.js';
-import { textOfFile } from '../../../base/text/decode.js';
-import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.js';
+import { omnikv } from '../../../base/advice/index.ts';
+import { textOfFile } from '../../../base/text/decode.ts';
+import { expiryOf, readServerCertificate } from '../../../io/certificates/server-certificate.ts';
 import {
   readRedisConfig,
   withSurvivingFiles,
   type RedisConfig,
-} from '../../../io/config/redis-config.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.js';
-import { reading } from '../directory/cluster-files.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { gatewayNetwork, isLoopback, type GatewayNetwork } from './gateway-network.js';
+} from '../../../io/config/redis-config.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../base/limits.ts';
+import { reading } from '../directory/cluster-files.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { gatewayNetwork, isLoopback, type GatewayNetwork } from './gateway-network.ts';
 
 export interface GatewaySettings {
   /** A port of 127.0.0.1, or 0 for any free one. */

@@ -1,16 +1,16 @@
 /** Keeps a Redis gateway running beside the node of `omnikv run`. */
 
-import type { Companion } from '../../../base/companion.js';
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import { SHUTDOWN_GRACE_MS } from '../../../base/limits.js';
-import type { RedisConfig } from '../../../io/config/redis-config.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { CompanionSupervisor } from '../companions/companion-supervisor.js';
-import type { Cluster } from '../directory/find-cluster.js';
-import { waitUntilGone } from '../processes/node-process.js';
-import { GATEWAY } from './gateway-process.js';
-import { findGateway } from './gateway-record.js';
-import { gatewaySettings, rereadGatewaySettings } from './gateway-settings.js';
+import type { Companion } from '../../../base/companion.ts';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { SHUTDOWN_GRACE_MS } from '../../../base/limits.ts';
+import type { RedisConfig } from '../../../io/config/redis-config.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { CompanionSupervisor } from '../companions/companion-supervisor.ts';
+import type { Cluster } from '../directory/find-cluster.ts';
+import { waitUntilGone } from '../processes/node-process.ts';
+import { GATEWAY } from './gateway-process.ts';
+import { findGateway } from './gateway-record.ts';
+import { gatewaySettings, rereadGatewaySettings } from './gateway-settings.ts';
 
 /** A gateway without commands exits within this time after its node. */
 const IDLE_EXIT_MS = 200;

@@ -6,24 +6,24 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-import { decodeLeniently } from '../../../base/text/decode.js';
-import { createKeyFile } from '../../../io/certificates/index.js';
+import { decodeLeniently } from '../../../base/text/decode.ts';
+import { createKeyFile } from '../../../io/certificates/index.ts';
 import {
   DEFAULT_REDIS_PORT,
   readRedisConfig,
   type RedisConfig,
-} from '../../../io/config/redis-config.js';
-import { readTemplate } from '../../../io/config/templates.js';
-import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { requireOwner } from '../../../io/platform/node/ownership.js';
-import { bind } from '../../../io/transport/port/bind.js';
-import { readIfThere, writeSettings } from '../directory/cluster-files.js';
-import type { Cluster, Place } from '../directory/find-cluster.js';
-import { writeIgnoreFiles } from '../directory/ignore-files.js';
-import { requireGatewayNames, requireNames } from '../directory/own-files.js';
-import { requireUnlisted } from '../directory/package-files.js';
-import { gatewayNetwork } from './gateway-network.js';
-import { findGateway } from './gateway-record.js';
+} from '../../../io/config/redis-config.ts';
+import { readTemplate } from '../../../io/config/templates.ts';
+import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { requireOwner } from '../../../io/platform/node/ownership.ts';
+import { bind } from '../../../io/transport/port/bind.ts';
+import { readIfThere, writeSettings } from '../directory/cluster-files.ts';
+import type { Cluster, Place } from '../directory/find-cluster.ts';
+import { writeIgnoreFiles } from '../directory/ignore-files.ts';
+import { requireGatewayNames, requireNames } from '../directory/own-files.ts';
+import { requireUnlisted } from '../directory/package-files.ts';
+import { gatewayNetwork } from './gateway-network.ts';
+import { findGateway } from './gateway-record.ts';
 
 const PASSWORD_FILE = 'config/gateway.password';
 

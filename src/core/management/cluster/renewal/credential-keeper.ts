@@ -3,11 +3,11 @@
  * files of its own, so that tests run it in virtual time.
  */
 
-import { AssertionError } from '../../../base/assert.js';
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import { LastReason } from '../../../base/last-reason.js';
-import { RENEWAL_POLL_MS, RENEWAL_REPEAT_MS, SUCCESSOR_WAIT_MS } from '../../../base/limits.js';
-import { isTransient } from './error-kinds.js';
+import { AssertionError } from '../../../base/assert.ts';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import { LastReason } from '../../../base/last-reason.ts';
+import { RENEWAL_POLL_MS, RENEWAL_REPEAT_MS, SUCCESSOR_WAIT_MS } from '../../../base/limits.ts';
+import { isTransient } from './error-kinds.ts';
 
 /** What one poll of the cluster has found. */
 export type Contact =

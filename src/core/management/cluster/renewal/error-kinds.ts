@@ -1,5 +1,5 @@
-import type { ErrorId } from '../../../base/error-ids.js';
-import { errorIdOf } from '../../../base/errors.js';
+import type { ErrorId } from '../../../base/error-ids.ts';
+import { errorIdOf } from '../../../base/errors.ts';
 
 /** After these errors, another node may issue a certificate, or the same one a little later. */
 const TRANSIENT: ReadonlySet<ErrorId> = new Set([

@@ -2,21 +2,21 @@
 
 import { readFileSync } from 'node:fs';
 
-import { assertRule } from '../../../base/assert.js';
-import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { RENEWAL_CALL_TIMEOUT_MS } from '../../../base/limits.js';
-import { parseCredentials, readCredentials, renewedFile } from '../../../io/certificates/index.js';
-import { renderGuestFile } from '../../../io/config/templates.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
-import { PORT_SERVICES } from '../../../io/port-services/index.js';
-import { callNode, type NodeAnswer } from '../../../io/transport/port/node-service.js';
-import { knownAddresses } from '../directory/cluster-addresses.js';
-import { reading } from '../directory/cluster-files.js';
-import type { RemoteCluster } from '../directory/find-cluster.js';
-import { isTransient } from './error-kinds.js';
-import { replaceClientFile } from './renew-credentials.js';
+import { assertRule } from '../../../base/assert.ts';
+import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { RENEWAL_CALL_TIMEOUT_MS } from '../../../base/limits.ts';
+import { parseCredentials, readCredentials, renewedFile } from '../../../io/certificates/index.ts';
+import { renderGuestFile } from '../../../io/config/templates.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.ts';
+import { PORT_SERVICES } from '../../../io/port-services/index.ts';
+import { callNode, type NodeAnswer } from '../../../io/transport/port/node-service.ts';
+import { knownAddresses } from '../directory/cluster-addresses.ts';
+import { reading } from '../directory/cluster-files.ts';
+import type { RemoteCluster } from '../directory/find-cluster.ts';
+import { isTransient } from './error-kinds.ts';
+import { replaceClientFile } from './renew-credentials.ts';
 
 const RETRY_MS = 500;
 

@@ -1,25 +1,25 @@
 /** Renews a client's credentials during a rotation of the authority. */
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Credentials } from '../../../base/identity.js';
-import { RENEWAL_CALL_TIMEOUT_MS, ROTATION_RETRY_MS } from '../../../base/limits.js';
-import { systemError } from '../../../base/system-error.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import { formatEndpoint, parseTcpEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Credentials } from '../../../base/identity.ts';
+import { RENEWAL_CALL_TIMEOUT_MS, ROTATION_RETRY_MS } from '../../../base/limits.ts';
+import { systemError } from '../../../base/system-error.ts';
 import {
   readCredentials,
   renewedFile,
   type RenewalAnswer,
-} from '../../../io/certificates/index.js';
-import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.js';
-import { PORT_SERVICES } from '../../../io/port-services/index.js';
-import { callNode } from '../../../io/transport/port/node-service.js';
-import { knownAddresses } from '../directory/cluster-addresses.js';
-import type { OnStep } from '../../admin/nodes/managed-cluster.js';
-import { waitNotice } from '../../admin/nodes/wait-notice.js';
-import type { RemoteCluster } from '../directory/find-cluster.js';
-import { isTransient } from './error-kinds.js';
-import { replaceContent } from '../directory/cluster-files.js';
+} from '../../../io/certificates/index.ts';
+import { nowMs, realScheduler, sleep } from '../../../io/platform/node/real-time.ts';
+import { PORT_SERVICES } from '../../../io/port-services/index.ts';
+import { callNode } from '../../../io/transport/port/node-service.ts';
+import { knownAddresses } from '../directory/cluster-addresses.ts';
+import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
+import { waitNotice } from '../../admin/nodes/wait-notice.ts';
+import type { RemoteCluster } from '../directory/find-cluster.ts';
+import { isTransient } from './error-kinds.ts';
+import { replaceContent } from '../directory/cluster-files.ts';
 
 export interface RenewOptions {
   readonly timeoutMs: number;

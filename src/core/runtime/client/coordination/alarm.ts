@@ -1,5 +1,5 @@
-import type { Timer } from '../../../io/platform/ports/index.js';
-import type { ClientPorts } from '../dispatch/connector.js';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
 
 /** Node runs a timer at once if its delay does not fit 31 bits. */
 const MAX_DELAY_MS = 2 ** 30;

@@ -4,21 +4,21 @@
  * unless it is renewed within its TTL.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
-import { MAX_TICKETS } from '../../../logic/kv/model/format-constants.js';
-import type { TicketState } from '../../../logic/kv/model/ticket.js';
-import type { ReplyTo } from '../../../logic/kv/operations/index.js';
-import type { Acquire } from '../../../logic/kv/operations/locks.js';
-import { MAX_LONG_POLL_MS } from '../../../base/limits.js';
-import { OtherClusterError } from '../../../logic/wire/other-cluster-error.js';
-import type { Sender } from '../client.js';
-import { Cancellation } from '../dispatch/cancellation.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import { errorOfReply } from '../results.js';
-import { Alarm } from './alarm.js';
-import { persistent, persistentPoll } from './persistent.js';
-import type { Releases } from './releases.js';
-import type { Renewable, Renewals } from './renewals.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.ts';
+import { MAX_TICKETS } from '../../../logic/kv/model/format-constants.ts';
+import type { TicketState } from '../../../logic/kv/model/ticket.ts';
+import type { ReplyTo } from '../../../logic/kv/operations/index.ts';
+import type { Acquire } from '../../../logic/kv/operations/locks.ts';
+import { MAX_LONG_POLL_MS } from '../../../base/limits.ts';
+import { OtherClusterError } from '../../../logic/wire/other-cluster-error.ts';
+import type { Sender } from '../client.ts';
+import { Cancellation } from '../dispatch/cancellation.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import { errorOfReply } from '../results.ts';
+import { Alarm } from './alarm.ts';
+import { persistent, persistentPoll } from './persistent.ts';
+import type { Releases } from './releases.ts';
+import type { Renewable, Renewals } from './renewals.ts';
 
 /** A holder gives up after this share of the TTL. The rest is a margin for clock drift (B4). */
 const VALID_SHARE = 0.9;

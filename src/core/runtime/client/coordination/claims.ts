@@ -4,15 +4,15 @@
  * and injected time only.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { Sender } from '../client.js';
-import { AbortWatch } from '../dispatch/abort-watch.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import { closedError } from '../dispatch/dispatcher.js';
-import { Alarm } from './alarm.js';
-import { Claim, type ClaimContext, type ClaimHandlers, type ClaimRequest } from './claim.js';
-import { Releases } from './releases.js';
-import { Renewals } from './renewals.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Sender } from '../client.ts';
+import { AbortWatch } from '../dispatch/abort-watch.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import { closedError } from '../dispatch/dispatcher.ts';
+import { Alarm } from './alarm.ts';
+import { Claim, type ClaimContext, type ClaimHandlers, type ClaimRequest } from './claim.ts';
+import { Releases } from './releases.ts';
+import { Renewals } from './renewals.ts';
 
 /** `close` waits this long for its releases. A ticket that remains expires by its TTL. */
 const CLOSE_TIMEOUT_MS = 2_000;

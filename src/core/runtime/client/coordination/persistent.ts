@@ -1,5 +1,5 @@
-import type { CallSignal } from '../dispatch/cancellation.js';
-import type { SendOptions } from '../options.js';
+import type { CallSignal } from '../dispatch/cancellation.ts';
+import type { SendOptions } from '../options.ts';
 
 /**
  * Options for a request that is retried through any outage, until it is answered, rejected for

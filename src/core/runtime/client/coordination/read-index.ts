@@ -1,11 +1,11 @@
 /** Asks the leader for its applied index, with one request for any number of watches. */
 
-import type { OmnikvError } from '../../../base/errors.js';
-import type { Sender } from '../client.js';
-import { Cancellation } from '../dispatch/cancellation.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import type { Settle } from '../exchanges/exchange.js';
-import { persistent } from './persistent.js';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { Sender } from '../client.ts';
+import { Cancellation } from '../dispatch/cancellation.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import type { Settle } from '../exchanges/exchange.ts';
+import { persistent } from './persistent.ts';
 
 /** A read of no keys returns the leader's applied index, after a quorum has confirmed its ballot. */
 export const READ_INDEX = {

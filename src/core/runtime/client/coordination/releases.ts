@@ -3,9 +3,9 @@
  * flight, and otherwise in batches.
  */
 
-import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.js';
-import type { Sender } from '../client.js';
-import { Cancellation } from '../dispatch/cancellation.js';
+import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.ts';
+import type { Sender } from '../client.ts';
+import { Cancellation } from '../dispatch/cancellation.ts';
 
 const MAX_IN_FLIGHT = 4;
 const DEADLINE_MS = 5_000;

@@ -4,13 +4,13 @@
  * within its TTL, so a dead waiter leaves the queue too.
  */
 
-import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.js';
-import type { TicketState } from '../../../logic/kv/model/ticket.js';
-import type { Sender } from '../client.js';
-import { ClusterReplacedError } from '../dispatch/cluster-replacement.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import { Alarm } from './alarm.js';
-import { persistent } from './persistent.js';
+import { MAX_TICKETS_PER_OPERATION } from '../../../logic/kv/model/format-constants.ts';
+import type { TicketState } from '../../../logic/kv/model/ticket.ts';
+import type { Sender } from '../client.ts';
+import { ClusterReplacedError } from '../dispatch/cluster-replacement.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import { Alarm } from './alarm.ts';
+import { persistent } from './persistent.ts';
 
 /**
  * A ticket is renewed after a third of its TTL, or after a quarter if the TTL is at least this long.

@@ -5,12 +5,12 @@
  * the same next cursor, and so keep sharing until one of them falls behind.
  */
 
-import type { OmnikvError } from '../../../base/errors.js';
-import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
-import type { Sender } from '../client.js';
-import { Cancellation } from '../dispatch/cancellation.js';
-import type { Settle } from '../exchanges/exchange.js';
-import { persistentPoll } from './persistent.js';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.ts';
+import type { Sender } from '../client.ts';
+import { Cancellation } from '../dispatch/cancellation.ts';
+import type { Settle } from '../exchanges/exchange.ts';
+import { persistentPoll } from './persistent.ts';
 
 type Waiter = Settle<AnswerTo<'watch'>>;
 

@@ -8,23 +8,23 @@
  * brought up to that index.
  */
 
-import { jittered } from '../../../base/backoff.js';
-import { compareKeys } from '../../../base/codec/utf8.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.js';
-import type { Value } from '../../../logic/kv/model/value.js';
-import { MAX_LONG_POLL_MS } from '../../../base/limits.js';
-import type { ScanItem } from '../../../logic/wire/client-messages.js';
-import type { AnswerTo } from '../../../logic/wire/requests.js';
-import type { Sender } from '../client.js';
-import { Cancellation } from '../dispatch/cancellation.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import type { Settle } from '../exchanges/exchange.js';
-import type { Change, StateChange } from '../options.js';
-import { Alarm } from './alarm.js';
-import { persistent, persistentPoll } from './persistent.js';
-import type { ReadIndex } from './read-index.js';
-import type { SharedPoll, SharedPolls } from './shared-polls.js';
+import { jittered } from '../../../base/backoff.ts';
+import { compareKeys } from '../../../base/codec/utf8.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.ts';
+import type { Value } from '../../../logic/kv/model/value.ts';
+import { MAX_LONG_POLL_MS } from '../../../base/limits.ts';
+import type { ScanItem } from '../../../logic/wire/client-messages.ts';
+import type { AnswerTo } from '../../../logic/wire/requests.ts';
+import type { Sender } from '../client.ts';
+import { Cancellation } from '../dispatch/cancellation.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import type { Settle } from '../exchanges/exchange.ts';
+import type { Change, StateChange } from '../options.ts';
+import { Alarm } from './alarm.ts';
+import { persistent, persistentPoll } from './persistent.ts';
+import type { ReadIndex } from './read-index.ts';
+import type { SharedPoll, SharedPolls } from './shared-polls.ts';
 
 const PAGE_KEYS = 2_000;
 /**

@@ -1,17 +1,17 @@
 /** The watches of one handle. Like `CallbackClient`, it uses callbacks and injected time only. */
 
-import { isQuery } from '../callback-client.js';
-import type { Sender } from '../client.js';
-import { AbortWatch } from '../dispatch/abort-watch.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import { ReadIndex } from './read-index.js';
-import { SharedPolls } from './shared-polls.js';
+import { isQuery } from '../callback-client.ts';
+import type { Sender } from '../client.ts';
+import { AbortWatch } from '../dispatch/abort-watch.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import { ReadIndex } from './read-index.ts';
+import { SharedPolls } from './shared-polls.ts';
 import {
   WatchStream,
   type WatchContext,
   type WatchHandlers,
   type WatchRequest,
-} from './watch-stream.js';
+} from './watch-stream.ts';
 
 export class Watches {
   readonly #context: WatchContext;

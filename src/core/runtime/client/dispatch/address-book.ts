@@ -7,11 +7,11 @@
  * and may outlive every member.
  */
 
-import { formatEndpoint, readTcpEndpoint } from '../../../base/endpoint.js';
-import type { Endpoint, Endpoints, TcpEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { Credentials } from '../../../base/identity.js';
-import type { MemberAddress } from '../../../logic/wire/client-messages.js';
+import { formatEndpoint, readTcpEndpoint } from '../../../base/endpoint.ts';
+import type { Endpoint, Endpoints, TcpEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Credentials } from '../../../base/identity.ts';
+import type { MemberAddress } from '../../../logic/wire/client-messages.ts';
 
 export interface MemberList {
   /** Of two lists, the one with the higher index is more recent. */

@@ -1,8 +1,8 @@
 /** What a client knows from the nodes' busy notices (G13). */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import type { ClientBusyNotice } from '../../../logic/wire/client-busy-notice.js';
-import type { Call } from './call.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { ClientBusyNotice } from '../../../logic/wire/client-busy-notice.ts';
+import type { Call } from './call.ts';
 
 /** A steady stream of long commands must not keep a call open indefinitely. */
 const MAX_WAIT_MS = 120_000;

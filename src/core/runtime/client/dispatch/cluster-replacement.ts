@@ -6,9 +6,9 @@
  * usually a new authority. The client therefore gives its own cluster time to answer anywhere.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { CLUSTER_REPLACED_AFTER_MS } from '../../../base/limits.js';
-import { OtherClusterError } from '../../../logic/wire/other-cluster-error.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { CLUSTER_REPLACED_AFTER_MS } from '../../../base/limits.ts';
+import { OtherClusterError } from '../../../logic/wire/other-cluster-error.ts';
 
 /** A client with a pending call dials more often. After a longer pause, it may have missed its cluster. */
 const MAX_PAUSE_MS = 10_000;

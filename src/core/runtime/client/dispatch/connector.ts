@@ -6,11 +6,11 @@
  * owner has called `close`.
  */
 
-import type { Clock, Random, Scheduler } from '../../../io/platform/ports/index.js';
-import type { ClientRequest } from '../../../logic/wire/client-messages.js';
-import type { ConnectionHandlers } from '../../../logic/wire/connection-handlers.js';
+import type { Clock, Random, Scheduler } from '../../../io/platform/ports/index.ts';
+import type { ClientRequest } from '../../../logic/wire/client-messages.ts';
+import type { ConnectionHandlers } from '../../../logic/wire/connection-handlers.ts';
 
-export type { ConnectionHandlers, NodeHello } from '../../../logic/wire/connection-handlers.js';
+export type { ConnectionHandlers, NodeHello } from '../../../logic/wire/connection-handlers.ts';
 
 /** The client's sources of time and randomness, which tests and the simulator replace. */
 export interface ClientPorts {

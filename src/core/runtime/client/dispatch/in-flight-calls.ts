@@ -6,9 +6,9 @@
  * collections.
  */
 
-import { assert } from '../../../base/assert.js';
-import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../base/limits.js';
-import type { Call } from './call.js';
+import { assert } from '../../../base/assert.ts';
+import { MAX_CLIENT_INFLIGHT_REQUESTS } from '../../../base/limits.ts';
+import type { Call } from './call.ts';
 
 const CAPACITY = MAX_CLIENT_INFLIGHT_REQUESTS;
 

@@ -5,9 +5,9 @@
  * survives the replacement of all its seeds.
  */
 
-import type { Timer } from '../../../io/platform/ports/index.js';
-import type { AddressBook } from './address-book.js';
-import type { ClientPorts } from './connector.js';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import type { AddressBook } from './address-book.ts';
+import type { ClientPorts } from './connector.ts';
 
 export const MEMBERS_PERIOD_MS = 60_000;
 /** During an election every call is redirected, and one request per interval is enough. */

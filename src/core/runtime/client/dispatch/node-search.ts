@@ -1,4 +1,4 @@
-import type { Refusal } from './outcome.js';
+import type { Refusal } from './outcome.ts';
 
 /** Nodes that are down or in an election get this long to come back and answer. */
 const GRACE_MS = 2_000;

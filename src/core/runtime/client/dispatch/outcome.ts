@@ -6,8 +6,8 @@
  * rejection never fails it: it ends with a response, or with an unknown outcome.
  */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
-import type { CallSignal } from './cancellation.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.ts';
+import type { CallSignal } from './cancellation.ts';
 
 export interface Refusal {
   readonly code: ErrorId;

@@ -6,9 +6,9 @@
  * backoff has passed, even if other nodes name it as the leader.
  */
 
-import { backoff, jittered } from '../../../base/backoff.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import type { Random } from '../../../io/platform/ports/index.js';
+import { backoff, jittered } from '../../../base/backoff.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { Random } from '../../../io/platform/ports/index.ts';
 
 const CONNECT_BACKOFF_MIN_MS = 20;
 /**

@@ -6,8 +6,8 @@
  * exactly once, either when `answered` returns `settled` or when `end` is called.
  */
 
-import type { OmnikvError } from '../../../base/errors.js';
-import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.ts';
 
 export type ExchangeStep =
   /** The caller has received its result. */

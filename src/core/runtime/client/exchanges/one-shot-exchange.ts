@@ -12,12 +12,12 @@
  * not executed, the exchange fetches a newer floor with a read, and resends under a new nonce.
  */
 
-import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.js';
-import type { OperationReply } from '../../../logic/kv/operations/command.js';
-import { keysOf, type Operation } from '../../../logic/kv/operations/index.js';
-import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
-import type { Exchange, ExchangeStep, Settle } from './exchange.js';
-import { formatRequestId, type RequestId } from './request-id.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.ts';
+import type { OperationReply } from '../../../logic/kv/operations/command.ts';
+import { keysOf, type Operation } from '../../../logic/kv/operations/index.ts';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.ts';
+import type { Exchange, ExchangeStep, Settle } from './exchange.ts';
+import { formatRequestId, type RequestId } from './request-id.ts';
 
 /** The read that fetches a newer floor needs a key. This one is used if the operation has none. */
 const ANY_KEY = 'floor';

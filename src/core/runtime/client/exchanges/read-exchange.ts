@@ -4,15 +4,15 @@
  * of times.
  */
 
-import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.js';
-import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
+import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.ts';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.ts';
 import {
   isForLeader,
   REQUESTS,
   type AnswerTo,
   type RequestKind,
-} from '../../../logic/wire/requests.js';
-import type { Exchange, ExchangeStep, Settle } from './exchange.js';
+} from '../../../logic/wire/requests.ts';
+import type { Exchange, ExchangeStep, Settle } from './exchange.ts';
 
 export class ReadExchange<Kind extends RequestKind> implements Exchange {
   readonly isInDoubt = false;

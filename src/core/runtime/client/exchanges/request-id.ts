@@ -1,6 +1,6 @@
 /** The id with which a user can retry a write: `<nonce, 32 hex digits>@<floor index>`. */
 
-import { bytesOfHex, hexOf } from '../../../base/bytes.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.ts';
 
 export interface RequestId {
   readonly nonce: Uint8Array;

@@ -7,13 +7,13 @@
  * it ends.
  */
 
-import type { OmnikvError } from '../../../base/errors.js';
-import type { OperationReply } from '../../../logic/kv/operations/command.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
-import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.js';
-import type { Exchange, ExchangeStep, Settle } from './exchange.js';
-import type { Session } from './session.js';
-import type { SessionPool, SessionUser } from './session-pool.js';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { OperationReply } from '../../../logic/kv/operations/command.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
+import type { AnswerBody, ClientRequestBody } from '../../../logic/wire/client-messages.ts';
+import type { Exchange, ExchangeStep, Settle } from './exchange.ts';
+import type { Session } from './session.ts';
+import type { SessionPool, SessionUser } from './session-pool.ts';
 
 export class SessionExchange implements Exchange, SessionUser {
   readonly isForLeader = true;

@@ -7,8 +7,8 @@
  * An unusable session is dropped, and a new one is created on demand.
  */
 
-import { assert } from '../../../base/assert.js';
-import { Session } from './session.js';
+import { assert } from '../../../base/assert.ts';
+import { Session } from './session.ts';
 
 /** A call that needs a session. */
 export interface SessionUser {

@@ -10,13 +10,13 @@
  * and a session whose request ended with an unknown outcome is never used again.
  */
 
-import { assert } from '../../../base/assert.js';
+import { assert } from '../../../base/assert.ts';
 import type {
   Command,
   CommandReply,
   OperationReply,
-} from '../../../logic/kv/operations/command.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
+} from '../../../logic/kv/operations/command.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
 
 export type SessionCommand = Extract<Command, { kind: 'register' | 'request' }>;
 

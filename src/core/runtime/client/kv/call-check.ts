@@ -4,10 +4,10 @@
  * because a put that was meant to be conditional could otherwise overwrite data.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_TTL_MS } from '../../../logic/kv/model/format-constants.js';
-import type { PutOptions } from '../options.js';
-import { invalidValue, wrongCall } from './program-error.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_TTL_MS } from '../../../logic/kv/model/format-constants.ts';
+import type { PutOptions } from '../options.ts';
+import { invalidValue, wrongCall } from './program-error.ts';
 
 interface OptionRule {
   readonly allowed: string;

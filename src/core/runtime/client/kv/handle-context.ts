@@ -1,6 +1,6 @@
-import type { Client } from '../client.js';
-import type { Watches } from '../coordination/watches.js';
-import type { ClientPorts } from '../dispatch/connector.js';
+import type { Client } from '../client.ts';
+import type { Watches } from '../coordination/watches.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
 
 /** The state that the key spaces (views of a prefix) and locks of one `Kv` handle share. */
 export interface HandleContext {

@@ -2,7 +2,7 @@
 
 import { types } from 'node:util';
 
-import { nameOf } from './call-check.js';
+import { nameOf } from './call-check.ts';
 
 /** A field name, or any item of an array. An update may reorder items, so they have no index. */
 type Step = string | typeof ANY_ITEM;

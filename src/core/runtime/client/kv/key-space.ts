@@ -5,15 +5,15 @@
  * `throwForProgram`, so that their stack trace includes the caller.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { refuse } from '../../../logic/kv/model/validate.js';
-import type { Statement } from '../../../logic/kv/operations/index.js';
-import type { Value, VersionedValue } from '../../../logic/kv/model/value.js';
-import type { AnswerTo } from '../../../logic/wire/requests.js';
-import { conditionOf } from '../arguments.js';
-import { checkQuery } from '../callback-client.js';
-import type { Client } from '../client.js';
-import type { WatchEvent, WatchRequest } from '../coordination/watch-stream.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { refuse } from '../../../logic/kv/model/validate.ts';
+import type { Statement } from '../../../logic/kv/operations/index.ts';
+import type { Value, VersionedValue } from '../../../logic/kv/model/value.ts';
+import type { AnswerTo } from '../../../logic/wire/requests.ts';
+import { conditionOf } from '../arguments.ts';
+import { checkQuery } from '../callback-client.ts';
+import type { Client } from '../client.ts';
+import type { WatchEvent, WatchRequest } from '../coordination/watch-stream.ts';
 import type {
   CallOptions,
   Change,
@@ -23,17 +23,17 @@ import type {
   ScanOptions,
   StateChange,
   Written,
-} from '../options.js';
-import { expectReply } from '../results.js';
-import { scanPages } from '../scan-pages.js';
-import { checkKeyType, checkOptions, checkPutOptions, nameOf, ttlOfTouch } from './call-check.js';
-import type { HandleContext } from './handle-context.js';
-import type { LossCheck } from './json-loss.js';
-import type { Entries, Entry, Space, Watch, WatchOptions, Writes } from './kv.js';
-import { throwForProgram, wrongCall } from './program-error.js';
-import { update } from './update.js';
-import type { ValueCodec } from './value-codec.js';
-import { WatchIterator } from './watch-iterator.js';
+} from '../options.ts';
+import { expectReply } from '../results.ts';
+import { scanPages } from '../scan-pages.ts';
+import { checkKeyType, checkOptions, checkPutOptions, nameOf, ttlOfTouch } from './call-check.ts';
+import type { HandleContext } from './handle-context.ts';
+import type { LossCheck } from './json-loss.ts';
+import type { Entries, Entry, Space, Watch, WatchOptions, Writes } from './kv.ts';
+import { throwForProgram, wrongCall } from './program-error.ts';
+import { update } from './update.ts';
+import type { ValueCodec } from './value-codec.ts';
+import { WatchIterator } from './watch-iterator.ts';
 
 type AnyWatchOptions = WatchOptions & { readonly isFromState?: boolean };
 

@@ -1,21 +1,21 @@
 /** Implements `Kv`, the public handle, on top of the internal `Client`. */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import { Client } from '../client.js';
-import { Watches } from '../coordination/watches.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import type { CallOptions, Written } from '../options.js';
-import { realPorts } from '../real-ports.js';
-import { expectReply } from '../results.js';
-import { checkAmount, checkKeyType, checkOptions, nameOf } from './call-check.js';
-import type { HandleContext } from './handle-context.js';
-import { KeySpace } from './key-space.js';
-import type { Kv, KvValue, Space } from './kv.js';
-import { Locks } from './locks.js';
-import { throwForProgram, wrongCall } from './program-error.js';
-import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
-import { TransactionBuilder } from './transaction-builder.js';
-import { jsonCodec, plainCodec, plainValue, schemaCodec, type ValueCodec } from './value-codec.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import { Client } from '../client.ts';
+import { Watches } from '../coordination/watches.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import type { CallOptions, Written } from '../options.ts';
+import { realPorts } from '../real-ports.ts';
+import { expectReply } from '../results.ts';
+import { checkAmount, checkKeyType, checkOptions, nameOf } from './call-check.ts';
+import type { HandleContext } from './handle-context.ts';
+import { KeySpace } from './key-space.ts';
+import type { Kv, KvValue, Space } from './kv.ts';
+import { Locks } from './locks.ts';
+import { throwForProgram, wrongCall } from './program-error.ts';
+import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
+import { TransactionBuilder } from './transaction-builder.ts';
+import { jsonCodec, plainCodec, plainValue, schemaCodec, type ValueCodec } from './value-codec.ts';
 
 type SpaceOptions = { readonly json: true } | { readonly schema: StandardSchema };
 

@@ -6,7 +6,7 @@
  * may or may not take effect.
  */
 
-import type { OmnikvError } from '../../../base/errors.js';
+import type { OmnikvError } from '../../../base/errors.ts';
 import type {
   CallOptions,
   Change,
@@ -16,8 +16,8 @@ import type {
   ScanOptions,
   StateChange,
   Written,
-} from '../options.js';
-import type { InputOf, OutputOf, StandardSchema } from './standard-schema.js';
+} from '../options.ts';
+import type { InputOf, OutputOf, StandardSchema } from './standard-schema.ts';
 
 declare global {
   /** Declared here so that programs compile without TypeScript's library for `await using`. */

@@ -2,14 +2,14 @@
 
 import { hostname } from 'node:os';
 
-import { errorIdOf, isError, OmnikvError } from '../../../base/errors.js';
-import type { Claim, ClaimRequest } from '../coordination/claim.js';
-import { Claims } from '../coordination/claims.js';
-import { AbortWatch } from '../dispatch/abort-watch.js';
-import { checkArgument, checkLockOptions, nameOf } from './call-check.js';
-import type { HandleContext } from './handle-context.js';
-import type { Lock, LockOptions } from './kv.js';
-import { throwForProgram, wrongCall } from './program-error.js';
+import { errorIdOf, isError, OmnikvError } from '../../../base/errors.ts';
+import type { Claim, ClaimRequest } from '../coordination/claim.ts';
+import { Claims } from '../coordination/claims.ts';
+import { AbortWatch } from '../dispatch/abort-watch.ts';
+import { checkArgument, checkLockOptions, nameOf } from './call-check.ts';
+import type { HandleContext } from './handle-context.ts';
+import type { Lock, LockOptions } from './kv.ts';
+import { throwForProgram, wrongCall } from './program-error.ts';
 
 export const DEFAULT_LOCK_TTL_MS = 10_000;
 

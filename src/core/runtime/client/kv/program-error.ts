@@ -6,10 +6,10 @@
  * distinguish errors by `code`, because a process may load two copies of this module.
  */
 
-import type { Advice } from '../../../base/advice/index.js';
-import { adviceForProgram } from '../../../base/error-ids.js';
-import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
-import { ConditionFailedError } from '../results.js';
+import type { Advice } from '../../../base/advice/index.ts';
+import { adviceForProgram } from '../../../base/error-ids.ts';
+import { adviceOf, OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.ts';
+import { ConditionFailedError } from '../results.ts';
 
 /** Rethrows the error of a call, translated by `forProgram` if it is an `OmnikvError`. */
 export function throwForProgram(error: unknown): never {

@@ -2,18 +2,18 @@
  * Collects the checks and statements of a transaction, and turns its reply into a result or error.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { StatementReply } from '../../../logic/kv/operations/replies.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { StatementReply } from '../../../logic/kv/operations/replies.ts';
 import type {
   Check,
   Condition,
   ReplyTo,
   Statement,
   Transaction as Operation,
-} from '../../../logic/kv/operations/index.js';
-import type { Client } from '../client.js';
-import type { CallOptions, PutOptions } from '../options.js';
-import { ConditionFailedError, errorOfReply } from '../results.js';
+} from '../../../logic/kv/operations/index.ts';
+import type { Client } from '../client.ts';
+import type { CallOptions, PutOptions } from '../options.ts';
+import { ConditionFailedError, errorOfReply } from '../results.ts';
 import {
   checkAmount,
   checkArgument,
@@ -21,11 +21,11 @@ import {
   checkOptions,
   nameOf,
   ttlOfTouch,
-} from './call-check.js';
-import type { Committed, FailedStep, KvValue, Lock, Transaction } from './kv.js';
-import { HeldLock } from './locks.js';
-import { forProgram, throwForProgram, wrongCall } from './program-error.js';
-import { plainValue } from './value-codec.js';
+} from './call-check.ts';
+import type { Committed, FailedStep, KvValue, Lock, Transaction } from './kv.ts';
+import { HeldLock } from './locks.ts';
+import { forProgram, throwForProgram, wrongCall } from './program-error.ts';
+import { plainValue } from './value-codec.ts';
 
 export class TransactionBuilder implements Transaction {
   readonly #client: Client;

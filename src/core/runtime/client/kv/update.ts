@@ -1,13 +1,13 @@
 /** Optimistic read-modify-write: read some keys, and commit only if none of them has changed. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { Check, Statement } from '../../../logic/kv/operations/index.js';
-import type { ValueWithTtl } from '../../../logic/wire/client-messages.js';
-import type { CallOptions, Written } from '../options.js';
-import { expectReply } from '../results.js';
-import type { HandleContext } from './handle-context.js';
-import { throwForProgram } from './program-error.js';
-import { transactionOverQuota } from './transaction-builder.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Check, Statement } from '../../../logic/kv/operations/index.ts';
+import type { ValueWithTtl } from '../../../logic/wire/client-messages.ts';
+import type { CallOptions, Written } from '../options.ts';
+import { expectReply } from '../results.ts';
+import type { HandleContext } from './handle-context.ts';
+import { throwForProgram } from './program-error.ts';
+import { transactionOverQuota } from './transaction-builder.ts';
 
 const MAX_BACKOFF_MS = 250;
 /** A retry needs this much time left, because a commit that times out has an unknown outcome. */

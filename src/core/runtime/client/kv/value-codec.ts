@@ -7,14 +7,14 @@
 
 import { TextDecoder, types } from 'node:util';
 
-import { reasonOf } from '../../../base/errors.js';
-import type { Value } from '../../../logic/kv/model/value.js';
-import { copyBytes } from '../arguments.js';
-import { nameOf } from './call-check.js';
-import { lossCheckOf, rejectLoss, type LossCheck } from './json-loss.js';
-import type { KvValue } from './kv.js';
-import { invalidValue } from './program-error.js';
-import type { SchemaIssue, StandardSchema } from './standard-schema.js';
+import { reasonOf } from '../../../base/errors.ts';
+import type { Value } from '../../../logic/kv/model/value.ts';
+import { copyBytes } from '../arguments.ts';
+import { nameOf } from './call-check.ts';
+import { lossCheckOf, rejectLoss, type LossCheck } from './json-loss.ts';
+import type { KvValue } from './kv.ts';
+import { invalidValue } from './program-error.ts';
+import type { SchemaIssue, StandardSchema } from './standard-schema.ts';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 

@@ -1,9 +1,9 @@
 /** A watch as an async iterator. It buffers at most one response. */
 
-import type { OmnikvError } from '../../../base/errors.js';
-import type { WatchEvent, WatchHandlers, WatchStream } from '../coordination/watch-stream.js';
-import type { Watch } from './kv.js';
-import { throwForProgram } from './program-error.js';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { WatchEvent, WatchHandlers, WatchStream } from '../coordination/watch-stream.ts';
+import type { Watch } from './kv.ts';
+import { throwForProgram } from './program-error.ts';
 
 const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value: undefined });
 

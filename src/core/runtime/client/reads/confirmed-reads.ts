@@ -12,14 +12,14 @@
  * the wrapped sender must never move to another.
  */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Timer } from '../../../io/platform/ports/index.js';
-import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
-import type { Request, ResponseTo, Sender } from '../client.js';
-import type { ClientPorts } from '../dispatch/connector.js';
-import type { Settle } from '../exchanges/exchange.js';
-import { askFollower, askLeader, FollowerChoice, type ChosenFollowers } from './follower-choice.js';
-import type { SendOptions } from '../options.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.ts';
+import type { Request, ResponseTo, Sender } from '../client.ts';
+import type { ClientPorts } from '../dispatch/connector.ts';
+import type { Settle } from '../exchanges/exchange.ts';
+import { askFollower, askLeader, FollowerChoice, type ChosenFollowers } from './follower-choice.ts';
+import type { SendOptions } from '../options.ts';
 
 type Read = RequestOf<'redisRead'>;
 type Answer = AnswerTo<'redisRead'>;

@@ -7,9 +7,9 @@
  * older follower therefore loses without delaying a read. Only reads start races, so an idle client sends nothing.
  */
 
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { Leadership } from '../../../logic/wire/client-messages.js';
-import type { Sender } from '../client.js';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { Leadership } from '../../../logic/wire/client-messages.ts';
+import type { Sender } from '../client.ts';
 
 /** The reads between two races. The gap doubles with each race, until a choice has lasted. */
 const MIN_GAP = 2;

@@ -10,16 +10,16 @@
  * even if it lags behind the leader.
  */
 
-import { bytesOfHex } from '../../../base/bytes.js';
-import { Digest } from '../../../logic/kv/digest.js';
-import { prefixesOf, type AccessState, type Grant } from '../../../logic/kv/model/access.js';
-import { NONCE_BYTES, nonceKey } from '../../../logic/kv/model/nonce.js';
-import { includesRole } from '../../../logic/kv/model/rights.js';
-import { covers } from '../../../logic/kv/model/prefixes.js';
-import type { ClientCommand } from '../../../logic/kv/operations/command.js';
-import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
-import { reachOfRequest, roleOfRequest } from '../../../logic/wire/requests.js';
-import type { StateMachine } from '../ports/state-machine.js';
+import { bytesOfHex } from '../../../base/bytes.ts';
+import { Digest } from '../../../logic/kv/digest.ts';
+import { prefixesOf, type AccessState, type Grant } from '../../../logic/kv/model/access.ts';
+import { NONCE_BYTES, nonceKey } from '../../../logic/kv/model/nonce.ts';
+import { includesRole } from '../../../logic/kv/model/rights.ts';
+import { covers } from '../../../logic/kv/model/prefixes.ts';
+import type { ClientCommand } from '../../../logic/kv/operations/command.ts';
+import type { ClientRequestBody } from '../../../logic/wire/client-messages.ts';
+import { reachOfRequest, roleOfRequest } from '../../../logic/wire/requests.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 
 /** `later` means that this node has not applied the entries that it needs in order to decide. */
 export type Permission =

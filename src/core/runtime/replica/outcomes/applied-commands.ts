@@ -1,11 +1,11 @@
 /** Reads the successful commands of a user's machine back from the log, with their recorded results. */
 
-import { EFFECTS_LEVEL } from '../../../logic/kv/model/format-constants.js';
-import { isOperationEntry } from '../../../logic/kv/operations/command-codec.js';
-import { isEffect } from '../../../logic/kv/operations/machine.js';
-import type { Consensus } from '../ports/consensus.js';
-import { decodeEntry } from './decode-entry.js';
-import { RecordedOutcomes } from './recorded-outcomes.js';
+import { EFFECTS_LEVEL } from '../../../logic/kv/model/format-constants.ts';
+import { isOperationEntry } from '../../../logic/kv/operations/command-codec.ts';
+import { isEffect } from '../../../logic/kv/operations/machine.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import { decodeEntry } from './decode-entry.ts';
+import { RecordedOutcomes } from './recorded-outcomes.ts';
 
 const READ_BYTES = 16 * 1_024;
 

@@ -1,6 +1,6 @@
-import { OmnikvError } from '../../../base/errors.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import type { Command } from '../../../logic/kv/operations/command.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import type { Command } from '../../../logic/kv/operations/command.ts';
 
 /**
  * Throws if the entry cannot be decoded, because skipping it would make the state diverge (D4). Its

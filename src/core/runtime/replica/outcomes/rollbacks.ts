@@ -11,13 +11,13 @@
  * a shed command learns that the leader was overloaded, not what `apply` threw.
  */
 
-import { SLICE_MS } from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { DryRun } from '../../../logic/kv/kv-state-machine.js';
-import { SHED_MESSAGE, type RecordedFailure } from '../../../logic/kv/operations/machine.js';
-import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
-import { decodeEntry } from './decode-entry.js';
-import type { Consensus } from '../ports/consensus.js';
+import { SLICE_MS } from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { DryRun } from '../../../logic/kv/kv-state-machine.ts';
+import { SHED_MESSAGE, type RecordedFailure } from '../../../logic/kv/operations/machine.ts';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { decodeEntry } from './decode-entry.ts';
+import type { Consensus } from '../ports/consensus.ts';
 
 const READ_BYTES = 16 * 1_024;
 /** Shedding begins once a command has waited this long for the rollbacks of earlier ones. */

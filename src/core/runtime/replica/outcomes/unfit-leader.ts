@@ -7,10 +7,10 @@
  * reachable member is fit, and this node rejects commands for a while.
  */
 
-import { HAND_OVER_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { HandOver } from '../requests/hand-over.js';
+import { HAND_OVER_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { HandOver } from '../requests/hand-over.ts';
 
 /** A node rejects commands for this long, before it asks the other members again. */
 const REJECTING_MS = 5_000;

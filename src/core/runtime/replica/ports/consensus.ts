@@ -4,9 +4,9 @@
  * The narrow type lets tests drive the replica with a scripted log.
  */
 
-import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
+import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.ts';
 
-export type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.js';
+export type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.ts';
 
 export type Consensus = Pick<
   OmniPaxos<Uint8Array>,

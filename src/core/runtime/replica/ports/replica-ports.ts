@@ -1,4 +1,4 @@
-import type { Clock, Logger, Scheduler } from '../../../io/platform/ports/index.js';
+import type { Clock, Logger, Scheduler } from '../../../io/platform/ports/index.ts';
 
 /** The services that a replica needs from its host process or from the simulator. */
 export interface ReplicaPorts {

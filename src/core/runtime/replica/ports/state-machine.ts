@@ -1,4 +1,4 @@
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
 
 /**
  * The public members of the state machine, without its private fields, so that tests can wrap it.

@@ -1,9 +1,9 @@
 /** Derives the limits on one large Redis command from the leader's memory and disk (G12). */
 
-import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
-import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { MemoryGuard } from '../requests/memory-guard.js';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.ts';
+import { MAX_REDIS_UNIT_BYTES } from '../../../base/limits.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { MemoryGuard } from '../requests/memory-guard.ts';
 
 /** The free disk space above the reserve for all writes, and above the lower one for deletes (D19). */
 export interface SpareDisk {

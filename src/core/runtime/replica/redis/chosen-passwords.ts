@@ -6,8 +6,8 @@
  * with that. Guesses then cost nothing, and neither does a pool of connections.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { StoredUser } from '../../../logic/kv/model/access.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { StoredUser } from '../../../logic/kv/model/access.ts';
 
 /** Resolves to the scrypt of a SHA-256 with a salt. All three are in hex. */
 export type Scrypt = (digest: string, salt: string) => Promise<string>;

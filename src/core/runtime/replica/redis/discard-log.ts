@@ -1,7 +1,7 @@
 /** Writes a line to the node's log for each discarded Redis command or flush, without keys and values. */
 
-import type { Discard } from '../../../logic/redis-commands/execution/recorder.js';
-import type { Clock, Logger } from '../../../io/platform/ports/index.js';
+import type { Discard } from '../../../logic/redis-commands/execution/recorder.ts';
+import type { Clock, Logger } from '../../../io/platform/ports/index.ts';
 
 /** A full store can discard thousands of commands a second, which must not flood the log (N5). */
 const BURST_LINES = 100;

@@ -7,23 +7,23 @@
  * may have changed. One that has missed messages gets an error, and disconnects its subscribers.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
 import {
   UNLISTED_CHANGES,
   writeEvent,
   type MoreMessages,
   type Notification,
   type RedisEvent,
-} from '../../../logic/redis-commands/batch/events.js';
+} from '../../../logic/redis-commands/batch/events.ts';
 import {
   REDIS_DATABASES,
   SUBSCRIPTIONS_DATABASE,
-} from '../../../logic/kv/model/format-constants.js';
-import { covers, type Prefixes } from '../../../logic/kv/model/prefixes.js';
-import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
-import { mayWakeReaders } from '../../../logic/kv/redis/stream/edit.js';
+} from '../../../logic/kv/model/format-constants.ts';
+import { covers, type Prefixes } from '../../../logic/kv/model/prefixes.ts';
+import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.ts';
+import { mayWakeReaders } from '../../../logic/kv/redis/stream/edit.ts';
 import {
   LARGE_MESSAGE_HISTORY_MS,
   MAX_LONG_POLL_MS,
@@ -34,8 +34,8 @@ import {
   REDIS_MESSAGE_HISTORY_BYTES,
   REDIS_WRITE_HISTORY_BYTES,
   WATCH_RESPONSE_BYTES,
-} from '../../../base/limits.js';
-import type { RequestOf } from '../../../logic/wire/requests.js';
+} from '../../../base/limits.ts';
+import type { RequestOf } from '../../../logic/wire/requests.ts';
 import {
   hasWaitEnded,
   refuse,
@@ -43,8 +43,8 @@ import {
   type Refusal,
   type ReplySink,
   type Waiter,
-} from '../requests/request.js';
-import { EventLog, sizeOf } from './event-log.js';
+} from '../requests/request.ts';
+import { EventLog, sizeOf } from './event-log.ts';
 
 export interface EventFeedOptions {
   readonly stateMachine: { readonly appliedIdx: number; readonly isReadable: boolean };

@@ -1,4 +1,4 @@
-import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import type { RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
 
 /** The memory of an event besides its strings. */
 const EVENT_BYTES = 96;

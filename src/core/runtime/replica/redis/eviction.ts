@@ -7,34 +7,34 @@
  * ends with an entry of evictions, and the writes that it has cleared follow in the same turn (G38).
  */
 
-import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
-import { maxGrowthOf, NativeGrowth } from '../../../logic/redis-commands/eviction/native-growth.js';
-import { Recency } from '../../../logic/redis-commands/eviction/recency.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.ts';
+import { maxGrowthOf, NativeGrowth } from '../../../logic/redis-commands/eviction/native-growth.ts';
+import { Recency } from '../../../logic/redis-commands/eviction/recency.ts';
 import {
   RoundEvictor,
   type Headroom,
-} from '../../../logic/redis-commands/eviction/round-evictor.js';
-import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.js';
-import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.js';
-import type { SpaceUse } from '../../../logic/kv/model/eviction.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import type { Policies } from '../../../logic/kv/redis/eviction.js';
+} from '../../../logic/redis-commands/eviction/round-evictor.ts';
+import type { Draft, DraftMark } from '../../../logic/redis-commands/execution/draft.ts';
+import type { BatchExecutor } from '../../../logic/redis-commands/execution/batch-executor.ts';
+import type { SpaceUse } from '../../../logic/kv/model/eviction.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import type { Policies } from '../../../logic/kv/redis/eviction.ts';
 import {
   MAX_REDIS_UNIT_BYTES,
   REDIS_ROUND_BYTES,
   SMALL_OVERWRITE_BYTES,
-} from '../../../base/limits.js';
-import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
-import type { ClientRequest } from '../../../logic/wire/client-messages.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import { AWAITS_SNAPSHOT, type MemoryGuard } from '../requests/memory-guard.js';
-import type { Proposal, Refusal } from '../requests/request.js';
-import type { StoredSettings } from './settings.js';
+} from '../../../base/limits.ts';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.ts';
+import type { ClientRequest } from '../../../logic/wire/client-messages.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import { AWAITS_SNAPSHOT, type MemoryGuard } from '../requests/memory-guard.ts';
+import type { Proposal, Refusal } from '../requests/request.ts';
+import type { StoredSettings } from './settings.ts';
 
 export interface EvictionOptions {
   readonly settings: () => StoredSettings;

@@ -1,13 +1,13 @@
 /** Tells the storage of each applied entry that flushes, swaps or replaces a database (Y50, Y52). */
 
-import { MAX_RECORDED_TEXT_LENGTH } from '../../../base/limits.js';
-import type { UndoFiles } from '../../../io/storage/kept/undo-files.js';
-import { forgottenFlushIdxOf } from '../../../logic/kv/archive-state.js';
-import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { flusherOf, flushTimeOf, type Flusher } from '../../../logic/kv/redis/flush-note.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import type { RecordedChange } from '../../../logic/wire/kept-flushes.js';
-import type { StateMachine } from '../ports/state-machine.js';
+import { MAX_RECORDED_TEXT_LENGTH } from '../../../base/limits.ts';
+import type { UndoFiles } from '../../../io/storage/kept/undo-files.ts';
+import { forgottenFlushIdxOf } from '../../../logic/kv/archive-state.ts';
+import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import { flusherOf, flushTimeOf, type Flusher } from '../../../logic/kv/redis/flush-note.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import type { RecordedChange } from '../../../logic/wire/kept-flushes.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 
 /** What the effects of the current entry have done so far. */
 interface Pending {

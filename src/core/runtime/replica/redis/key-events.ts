@@ -3,8 +3,8 @@
  * change and the stored setting, so all nodes arrive at the same sequence.
  */
 
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import { EVENT_CLASSES } from '../../../logic/redis-commands/model/notifications.js';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import { EVENT_CLASSES } from '../../../logic/redis-commands/model/notifications.ts';
 
 /** The causes of a change, named as Redis names their events, and the flag that enables each. */
 export const CAUSE_FLAGS = {

@@ -6,21 +6,21 @@
  * parts then change nothing, and the gateway sends the batch again.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { REPLY_PIECE_BYTES } from '../../../logic/redis-commands/batch/held-reply.js';
+import { assertRule } from '../../../base/assert.ts';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { REPLY_PIECE_BYTES } from '../../../logic/redis-commands/batch/held-reply.ts';
 import {
   bodyOfResults,
   heldResults,
   resultsAt,
-} from '../../../logic/redis-commands/batch/results.js';
-import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { writeEffect } from '../../../logic/kv/redis/effect-codec.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import { HELD_REPLY_TTL_MS, MIN_INFLIGHT_BYTES } from '../../../base/limits.js';
-import type { Consensus } from '../ports/consensus.js';
+} from '../../../logic/redis-commands/batch/results.ts';
+import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { writeEffect } from '../../../logic/kv/redis/effect-codec.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import { HELD_REPLY_TTL_MS, MIN_INFLIGHT_BYTES } from '../../../base/limits.ts';
+import type { Consensus } from '../ports/consensus.ts';
 
 export interface LargeWriteOptions {
   readonly consensus: Pick<

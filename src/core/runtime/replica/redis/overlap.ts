@@ -7,16 +7,16 @@
  * may hold only that round, stamps, and clock entries that remove no key.
  */
 
-import { setsFieldTtl } from '../../../logic/kv/redis/model/values.js';
-import type { Draft, EarlierEffects } from '../../../logic/redis-commands/execution/draft.js';
-import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
-import type { SpaceUse } from '../../../logic/kv/model/eviction.js';
-import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { REDIS_ROUND_BYTES } from '../../../base/limits.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import type { LogClock } from '../time/log-clock.js';
+import { setsFieldTtl } from '../../../logic/kv/redis/model/values.ts';
+import type { Draft, EarlierEffects } from '../../../logic/redis-commands/execution/draft.ts';
+import type { FreeSpace } from '../../../logic/redis-commands/execution/space-check.ts';
+import type { SpaceUse } from '../../../logic/kv/model/eviction.ts';
+import { SETTINGS_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { REDIS_ROUND_BYTES } from '../../../base/limits.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import type { LogClock } from '../time/log-clock.ts';
 
 /** What a round must know of the entries between the applied state and its own. */
 export interface EarlierRound extends Effects {

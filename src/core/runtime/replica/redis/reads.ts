@@ -9,16 +9,16 @@
  * further large reads wait (G29).
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { Executed } from '../../../logic/redis-commands/execution/batch-executor.js';
-import { heldBytesOf, partsOf } from '../../../logic/redis-commands/model/reply-pieces.js';
-import { MAX_UNREAD_ANSWER_BYTES } from '../../../base/limits.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.js';
-import type { BatchRunner, WaitingBatch } from './batch-runner.js';
-import type { ChosenPasswords } from './chosen-passwords.js';
-import type { BusyPeriods } from '../time/busy-periods.js';
-import type { Sweeper } from '../requests/sweeper.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { Executed } from '../../../logic/redis-commands/execution/batch-executor.ts';
+import { heldBytesOf, partsOf } from '../../../logic/redis-commands/model/reply-pieces.ts';
+import { MAX_UNREAD_ANSWER_BYTES } from '../../../base/limits.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import { DEADLINE_PASSED, refuse, type Read, type Refusal } from '../requests/request.ts';
+import type { BatchRunner, WaitingBatch } from './batch-runner.ts';
+import type { ChosenPasswords } from './chosen-passwords.ts';
+import type { BusyPeriods } from '../time/busy-periods.ts';
+import type { Sweeper } from '../requests/sweeper.ts';
 
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;

@@ -1,8 +1,8 @@
 /** The stored settings of the applied state, which are parsed once after each change. */
 
-import type { RedisData } from '../../../logic/kv/redis/redis-data.js';
-import { storedSetting } from '../../../logic/kv/redis/settings.js';
-import { STORED_SETTINGS } from '../../../logic/redis-commands/model/stored-settings.js';
+import type { RedisData } from '../../../logic/kv/redis/redis-data.ts';
+import { storedSetting } from '../../../logic/kv/redis/settings.ts';
+import { STORED_SETTINGS } from '../../../logic/redis-commands/model/stored-settings.ts';
 
 type Table = typeof STORED_SETTINGS;
 

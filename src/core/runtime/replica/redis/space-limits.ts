@@ -1,28 +1,28 @@
 /** Tells each round how far the state may grow under the quota, the memory guard and the disk guard. */
 
-import { arrayOfBytes, bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
-import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.js';
-import type { Evictor, FreeSpace } from '../../../logic/redis-commands/execution/space-check.js';
-import { takenCountOf } from '../../../logic/redis-commands/space/footprint.js';
-import { SEARCHED_BYTES } from '../../../logic/redis-commands/space/job-ids.js';
-import { WorkerReserve, type Spent } from '../../../logic/redis-commands/space/reserve.js';
-import { Takes, type Taken } from '../../../logic/redis-commands/space/takes.js';
-import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import type { CommandReply } from '../../../logic/kv/operations/command.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
+import { arrayOfBytes, bytesOfText, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { Capacity } from '../../../logic/redis-commands/execution/size-limits.ts';
+import type { Evictor, FreeSpace } from '../../../logic/redis-commands/execution/space-check.ts';
+import { takenCountOf } from '../../../logic/redis-commands/space/footprint.ts';
+import { SEARCHED_BYTES } from '../../../logic/redis-commands/space/job-ids.ts';
+import { WorkerReserve, type Spent } from '../../../logic/redis-commands/space/reserve.ts';
+import { Takes, type Taken } from '../../../logic/redis-commands/space/takes.ts';
+import { REPLIES_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import type { CommandReply } from '../../../logic/kv/operations/command.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
 import {
   MAX_REDIS_UNIT_BYTES,
   MAX_RESERVE_BYTES,
   MIN_RESERVE_BYTES,
   RESERVE_CREDIT_MS,
-} from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import type { MemoryHeadroom } from '../requests/headroom.js';
-import type { MemoryGuard } from '../requests/memory-guard.js';
-import { DISK_FULL } from '../requests/proposer.js';
-import { hashKey } from '../../../logic/kv/table/key-hash.js';
+} from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import type { MemoryHeadroom } from '../requests/headroom.ts';
+import type { MemoryGuard } from '../requests/memory-guard.ts';
+import { DISK_FULL } from '../requests/proposer.ts';
+import { hashKey } from '../../../logic/kv/table/key-hash.ts';
 
 export interface SpaceLimitsOptions {
   readonly stateMachine: StateMachine;

@@ -4,11 +4,11 @@
  * it lacks one, and the gateway sends it again.
  */
 
-import { uploadIdOf } from '../../../logic/redis-commands/batch/batch.js';
-import { MAX_REDIS_BATCH_BYTES } from '../../../base/limits.js';
-import type { RequestOf } from '../../../logic/wire/requests.js';
-import { refuse, type Read, type Refusal, type ReplySink } from '../requests/request.js';
-import type { Eviction } from './eviction.js';
+import { uploadIdOf } from '../../../logic/redis-commands/batch/batch.ts';
+import { MAX_REDIS_BATCH_BYTES } from '../../../base/limits.ts';
+import type { RequestOf } from '../../../logic/wire/requests.ts';
+import { refuse, type Read, type Refusal, type ReplySink } from '../requests/request.ts';
+import type { Eviction } from './eviction.ts';
 
 interface Upload {
   readonly bytes: Uint8Array;

@@ -1,12 +1,12 @@
 /** Finds the Redis users of the applied state, by serial number or by name and password. */
 
-import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.js';
-import type { Login } from '../../../logic/redis-commands/model/command.js';
-import { DiscardError } from '../../../logic/redis-commands/model/errors.js';
-import type { Rights } from '../../../logic/redis-commands/model/rights.js';
-import { prefixesOf, type AccessState, type StoredUser } from '../../../logic/kv/model/access.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import { isSameHash, type ChosenPasswords } from './chosen-passwords.js';
+import { bytesOfText, type ByteString } from '../../../base/codec/byte-string.ts';
+import type { Login } from '../../../logic/redis-commands/model/command.ts';
+import { DiscardError } from '../../../logic/redis-commands/model/errors.ts';
+import type { Rights } from '../../../logic/redis-commands/model/rights.ts';
+import { prefixesOf, type AccessState, type StoredUser } from '../../../logic/kv/model/access.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import { isSameHash, type ChosenPasswords } from './chosen-passwords.ts';
 
 const NO_HASH = '-'.repeat(64);
 /** Clients take this code for a failed connection, and try again. */

@@ -6,10 +6,10 @@
  * a gateway keeps itself running go before all others.
  */
 
-import { headOfBatch } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import { DEFAULT_REDIS_WORK_LIMIT } from '../../../base/limits.js';
+import { headOfBatch } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import { DEFAULT_REDIS_WORK_LIMIT } from '../../../base/limits.ts';
 
 const HALF_LIFE_MS = 10_000;
 /** Accounts decay in steps, which keeps the arithmetic off the path of a command. */

@@ -7,9 +7,9 @@
  * nothing.
  */
 
-import { HAND_OVER_ATTEMPT_MS } from '../../../base/limits.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { Refusal } from './request.js';
+import { HAND_OVER_ATTEMPT_MS } from '../../../base/limits.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { Refusal } from './request.ts';
 
 export interface HandOverRequest {
   /** The node that should lead, or 0 for the best one that can take over. */

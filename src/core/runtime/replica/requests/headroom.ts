@@ -1,6 +1,6 @@
 /** The one computation of how much memory a node has left, for its data and for a command (R12). */
 
-import type { MemoryUse } from '../../../logic/kv/memory-use.js';
+import type { MemoryUse } from '../../../logic/kv/memory-use.ts';
 
 export interface MemoryBudget {
   /** How much the state may take, as `MemoryUse` counts it. */

@@ -3,13 +3,13 @@
  * clock (V7).
  */
 
-import { valueSizeBytes, type Value } from '../../../logic/kv/model/value.js';
-import type { WrongType } from '../../../logic/kv/operations/replies.js';
-import { MAX_LISTED_TICKETS, MAX_READ_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.js';
-import type { ServerReplyBody, ValueWithTtl } from '../../../logic/wire/client-messages.js';
-import type { RequestOf } from '../../../logic/wire/requests.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import type { LogClock } from '../time/log-clock.js';
+import { valueSizeBytes, type Value } from '../../../logic/kv/model/value.ts';
+import type { WrongType } from '../../../logic/kv/operations/replies.ts';
+import { MAX_LISTED_TICKETS, MAX_READ_BYTES, MAX_VALUE_BYTES } from '../../../base/limits.ts';
+import type { ServerReplyBody, ValueWithTtl } from '../../../logic/wire/client-messages.ts';
+import type { RequestOf } from '../../../logic/wire/requests.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import type { LogClock } from '../time/log-clock.ts';
 
 interface Sources {
   readonly stateMachine: StateMachine;

@@ -6,14 +6,14 @@
  * affects safety, and a cluster without priorities keeps no state here.
  */
 
-import { HAND_OVER_ROUND_TRIPS, HAND_OVER_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { HeartbeatReply } from '../../../logic/omnipaxos/model/messages.js';
-import type { PreferredLeader } from '../../../logic/wire/node-status.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { HandOver } from './hand-over.js';
-import { ReturnWait, type ReturnTiming } from './return-wait.js';
+import { HAND_OVER_ROUND_TRIPS, HAND_OVER_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { HeartbeatReply } from '../../../logic/omnipaxos/model/messages.ts';
+import type { PreferredLeader } from '../../../logic/wire/node-status.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { HandOver } from './hand-over.ts';
+import { ReturnWait, type ReturnTiming } from './return-wait.ts';
 
 /** A follower stays in step if a single heartbeat or reply is lost. */
 const MAX_ROUND_GAP = 2;

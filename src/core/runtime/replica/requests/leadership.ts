@@ -19,9 +19,9 @@
  * its disk has left behind waits only briefly, because the others may not need it to go on (E13).
  */
 
-import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../../base/limits.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { Refusal } from './request.js';
+import { ELECTION_WAIT_MS, LEADER_LINK_WAIT_MS, QUORUM_WAIT_MS } from '../../../base/limits.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { Refusal } from './request.ts';
 
 export interface LeadershipView {
   readonly pid: number;

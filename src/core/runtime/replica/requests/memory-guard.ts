@@ -8,32 +8,32 @@
  * further writes wait for the outcome. Reservations are grouped by turn of the event loop.
  */
 
-import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.js';
+import { RAISE_HEAP, renderAdvice } from '../../../base/advice/index.ts';
 import {
   describeMemoryLimit,
   howToRaise,
   joinWording,
   type MemoryLimit,
   type NodeCondition,
-} from '../../../logic/wire/node-conditions.js';
-import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
-import { valueMemoryBytes } from '../../../logic/kv/model/heap-size.js';
+} from '../../../logic/wire/node-conditions.ts';
+import { SMALL_OVERWRITE_BYTES } from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import { NO_EXPIRY } from '../../../logic/kv/model/expiry.ts';
+import { valueMemoryBytes } from '../../../logic/kv/model/heap-size.ts';
 import {
   keysOf,
   mayGrow,
   ttlCountOf,
   type Operation,
   type Statement,
-} from '../../../logic/kv/operations/index.js';
-import { STATEMENTS } from '../../../logic/kv/operations/statements.js';
-import { storedHeapBytesOf } from '../../../logic/kv/table/row-values.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import { freeBytesBeside, headroomOf, type MemoryBudget, type MemoryHeadroom } from './headroom.js';
-import type { Proposal, Refusal } from './request.js';
-import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
+} from '../../../logic/kv/operations/index.ts';
+import { STATEMENTS } from '../../../logic/kv/operations/statements.ts';
+import { storedHeapBytesOf } from '../../../logic/kv/table/row-values.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import { freeBytesBeside, headroomOf, type MemoryBudget, type MemoryHeadroom } from './headroom.ts';
+import type { Proposal, Refusal } from './request.ts';
+import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.ts';
 
 /** A generous bound for a key's fixed-size record and the headers of its key and value. */
 const WRITE_OVERHEAD_BYTES = 192;

@@ -1,12 +1,12 @@
 /** Finds the overdue keys that a native read would return, which the log must remove first (V9). */
 
-import { bytesOfText } from '../../../base/codec/byte-string.js';
-import { MAX_SCAN_LIMIT } from '../../../base/limits.js';
-import { isDue } from '../../../logic/kv/model/expiry.js';
-import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.js';
-import type { RequestOf } from '../../../logic/wire/requests.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import type { Read } from './request.js';
+import { bytesOfText } from '../../../base/codec/byte-string.ts';
+import { MAX_SCAN_LIMIT } from '../../../base/limits.ts';
+import { isDue } from '../../../logic/kv/model/expiry.ts';
+import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.ts';
+import type { RequestOf } from '../../../logic/wire/requests.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import type { Read } from './request.ts';
 
 /**
  * Adds the read's keys that are due at `nowMs` to `found`. Returns the number of keys that it had to

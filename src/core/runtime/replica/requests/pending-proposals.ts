@@ -8,13 +8,13 @@
  * proposal.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { Command } from '../../../logic/kv/operations/command.js';
-import { nonceKey } from '../../../logic/kv/model/nonce.js';
-import { hasEqualBytes } from '../../../base/bytes.js';
-import { MAX_WAITING_REQUESTS } from '../../../base/limits.js';
-import type { ClientCommand } from '../../../logic/wire/client-messages.js';
-import { isStillTravelling, type Proposal, type Waiter } from './request.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { Command } from '../../../logic/kv/operations/command.ts';
+import { nonceKey } from '../../../logic/kv/model/nonce.ts';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import { MAX_WAITING_REQUESTS } from '../../../base/limits.ts';
+import type { ClientCommand } from '../../../logic/wire/client-messages.ts';
+import { isStillTravelling, type Proposal, type Waiter } from './request.ts';
 
 /**
  * How many settled proposals at the front of the queue, or idle sessions, accumulate before they

@@ -8,8 +8,8 @@
  * batches that fit a frame and do not saturate a link (R10); the rest wait here.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { ErrorId } from '../../../base/errors.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { ErrorId } from '../../../base/errors.ts';
 import {
   DEFAULT_ONE_SHOT_LIMIT,
   DEFAULT_SESSION_LIMIT,
@@ -17,17 +17,17 @@ import {
   MAX_CHUNK_BYTES,
   MAX_WAITING_REQUEST_BYTES,
   MAX_WAITING_REQUESTS,
-} from '../../../base/limits.js';
-import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
-import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { wrongTypeIn } from '../../../logic/kv/operations/replies.js';
-import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import type { Consensus } from '../ports/consensus.js';
-import { rejectWrongType } from './key-reads.js';
-import type { Disposition } from './leadership.js';
-import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
-import type { MemoryGuard } from './memory-guard.js';
-import { PendingProposals, waitersOf } from './pending-proposals.js';
+} from '../../../base/limits.ts';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.ts';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { wrongTypeIn } from '../../../logic/kv/operations/replies.ts';
+import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import { rejectWrongType } from './key-reads.ts';
+import type { Disposition } from './leadership.ts';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.ts';
+import type { MemoryGuard } from './memory-guard.ts';
+import { PendingProposals, waitersOf } from './pending-proposals.ts';
 import {
   answerUnknown,
   DEADLINE_PASSED,
@@ -35,17 +35,17 @@ import {
   type Proposal,
   type Refusal,
   type Waiter,
-} from './request.js';
-import type { StateMachine } from '../ports/state-machine.js';
+} from './request.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 import {
   levelOf,
   mayGrow,
   ttlCountOf,
   type Operation,
-} from '../../../logic/kv/operations/index.js';
-import { readsClock } from '../../../logic/kv/operations/statements.js';
-import { isMachineOperation } from '../../../logic/kv/operations/machine.js';
-import type { FeatureLevels } from './feature-levels.js';
+} from '../../../logic/kv/operations/index.ts';
+import { readsClock } from '../../../logic/kv/operations/statements.ts';
+import { isMachineOperation } from '../../../logic/kv/operations/machine.ts';
+import type { FeatureLevels } from './feature-levels.ts';
 
 export interface ProposerOptions {
   readonly consensus: Consensus;

@@ -3,9 +3,9 @@
  * configuration, so one ballot always stands for the same members and the same size of quorum.
  */
 
-import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Leadership } from '../../../logic/wire/client-messages.js';
-import type { Consensus } from '../ports/consensus.js';
+import { formatBallot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Leadership } from '../../../logic/wire/client-messages.ts';
+import type { Consensus } from '../ports/consensus.ts';
 
 /**
  * Returns the ballot under which this node may answer without a round. A ready leader has decided all

@@ -11,28 +11,28 @@
  * answers scans up to a limit of items. A scan that has waited sees the state at a later index.
  */
 
-import { assertRule, unreachable } from '../../../base/assert.js';
+import { assertRule, unreachable } from '../../../base/assert.ts';
 import {
   KEY_SORT_SLICE,
   MAX_WAITING_REQUEST_BYTES,
   MAX_WAITING_REQUESTS,
   SCAN_SLICE,
   SLICE_MS,
-} from '../../../base/limits.js';
-import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import { isForLeader, type AnswerTo, type RequestOf } from '../../../logic/wire/requests.js';
-import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { Disposition } from './leadership.js';
-import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import { listLocks, readMany, readOne } from './key-reads.js';
-import { findOverdue } from './overdue-search.js';
-import { leadershipOf, servedBallotOf } from './read-ballots.js';
-import type { Sweeper } from './sweeper.js';
-import type { LogClock } from '../time/log-clock.js';
-import type { ArchiveRequest } from './log-reads.js';
+} from '../../../base/limits.ts';
+import type { ReadOutcome } from '../../../logic/omnipaxos/omnipaxos.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import { isForLeader, type AnswerTo, type RequestOf } from '../../../logic/wire/requests.ts';
+import type { OverdueKeys } from '../../../logic/redis-commands/execution/overdue-keys.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { Disposition } from './leadership.ts';
+import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import { listLocks, readMany, readOne } from './key-reads.ts';
+import { findOverdue } from './overdue-search.ts';
+import { leadershipOf, servedBallotOf } from './read-ballots.ts';
+import type { Sweeper } from './sweeper.ts';
+import type { LogClock } from '../time/log-clock.ts';
+import type { ArchiveRequest } from './log-reads.ts';
 
 export interface ReaderOptions {
   readonly consensus: Consensus;

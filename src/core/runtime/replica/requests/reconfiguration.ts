@@ -1,9 +1,9 @@
 /** Proposes a change of the members, and turns the protocol's objections into a rejection (M6). */
 
-import { errorIdOf, reasonOf, type ErrorId } from '../../../base/errors.js';
-import type { Reconfiguration } from '../../../logic/wire/client-messages.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { Refusal } from './request.js';
+import { errorIdOf, reasonOf, type ErrorId } from '../../../base/errors.ts';
+import type { Reconfiguration } from '../../../logic/wire/client-messages.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { Refusal } from './request.ts';
 
 /** The protocol throws these errors before it proposes anything. Any other error is fatal. */
 const MEMBER_REFUSALS: ReadonlySet<ErrorId> = new Set([

@@ -19,13 +19,13 @@ import {
   RELAY_FOR_OTHERS_MS,
   RELAY_TIMEOUT_MS,
   RELAY_SUSPICION_MS,
-} from '../../../base/limits.js';
-import type { ServerReply, ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
-import type { ReceivedRelay, RelayMessage } from '../../../logic/wire/relay-codec.js';
-import { isForLeader, REQUESTS, withoutBallot } from '../../../logic/wire/requests.js';
-import type { Consensus } from '../ports/consensus.js';
-import { RelayedRequests, type Relayed } from './relayed-requests.js';
+} from '../../../base/limits.ts';
+import type { ServerReply, ServerReplyBody } from '../../../logic/wire/client-messages.ts';
+import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.ts';
+import type { ReceivedRelay, RelayMessage } from '../../../logic/wire/relay-codec.ts';
+import { isForLeader, REQUESTS, withoutBallot } from '../../../logic/wire/requests.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import { RelayedRequests, type Relayed } from './relayed-requests.ts';
 import {
   answerUnknown,
   DEADLINE_PASSED,
@@ -33,7 +33,7 @@ import {
   type Refusal,
   type ReplySink,
   type Waiter,
-} from './request.js';
+} from './request.ts';
 
 export interface RelayOptions {
   readonly pid: number;

@@ -3,9 +3,9 @@
  * is bounded in count and in bytes (R1).
  */
 
-import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../../base/limits.js';
-import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.js';
-import { keyBytesOf, type Waiter } from './request.js';
+import { MAX_RELAYED_REQUESTS, MAX_WAITING_REQUEST_BYTES } from '../../../base/limits.ts';
+import type { ReplicaRequest } from '../../../logic/wire/client-request-codec.ts';
+import { keyBytesOf, type Waiter } from './request.ts';
 
 /** A request that this node is relaying. */
 export interface Relayed extends Waiter {

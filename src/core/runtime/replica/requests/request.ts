@@ -6,15 +6,15 @@
  * certainly not applied") or unknown (C4).
  */
 
-import { MAX_TRANSFER_MS } from '../../../base/limits.js';
-import type { Actor } from '../../../base/audit.js';
-import type { ErrorId } from '../../../base/errors.js';
+import { MAX_TRANSFER_MS } from '../../../base/limits.ts';
+import type { Actor } from '../../../base/audit.ts';
+import type { ErrorId } from '../../../base/errors.ts';
 import type {
   ClientCommand,
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../logic/wire/client-messages.js';
-import type { RequestFor } from '../../../logic/wire/requests.js';
+} from '../../../logic/wire/client-messages.ts';
+import type { RequestFor } from '../../../logic/wire/requests.ts';
 
 /**
  * Sends responses to the source of a request: a client, a peer that relayed it, or this node

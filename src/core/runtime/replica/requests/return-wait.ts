@@ -10,8 +10,8 @@ import {
   LEADER_RETURN_MS,
   MAX_LEADER_RETURN_MS,
   STEADY_LEADERSHIP_MS,
-} from '../../../base/limits.js';
-import { compareBallots, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
+} from '../../../base/limits.ts';
+import { compareBallots, type Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
 
 export interface ReturnTiming {
   readonly firstWaitMs: number;

@@ -5,11 +5,11 @@
  * can serve them now. A leader whose quorum is slow must keep them, because no node is faster.
  */
 
-import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../../base/limits.js';
-import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
-import { StepTime } from '../../../logic/omnipaxos/roles/step-time.js';
-import type { ClientCommand } from '../../../logic/wire/client-messages.js';
-import type { Consensus } from '../ports/consensus.js';
+import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../../base/limits.ts';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { StepTime } from '../../../logic/omnipaxos/roles/step-time.ts';
+import type { ClientCommand } from '../../../logic/wire/client-messages.ts';
+import type { Consensus } from '../ports/consensus.ts';
 
 /** A flush of this node is slow once it has taken this long. */
 const SLOW_FLUSH_TICKS = DEFAULT_ELECTION_TICK_TIMEOUT;

@@ -9,21 +9,21 @@
  * round executes them. That needs no right of the reader.
  */
 
-import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
-import { encodeBatch, ownUnit, type Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.ts';
+import { encodeBatch, ownUnit, type Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
 import {
   countOf,
   OverdueKeys,
   type DatabaseKey,
-} from '../../../logic/redis-commands/execution/overdue-keys.js';
-import { RedisOverlay } from '../../../logic/redis-commands/execution/redis-overlay.js';
-import { isDue, type Expiry } from '../../../logic/kv/model/expiry.js';
-import { NONCE_BYTES } from '../../../logic/kv/model/nonce.js';
-import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import type { LogClock } from '../time/log-clock.js';
-import type { Refusal, ReplySink } from './request.js';
+} from '../../../logic/redis-commands/execution/overdue-keys.ts';
+import { RedisOverlay } from '../../../logic/redis-commands/execution/redis-overlay.ts';
+import { isDue, type Expiry } from '../../../logic/kv/model/expiry.ts';
+import { NONCE_BYTES } from '../../../logic/kv/model/nonce.ts';
+import type { ClientCommand, ServerReplyBody } from '../../../logic/wire/client-messages.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import type { LogClock } from '../time/log-clock.ts';
+import type { Refusal, ReplySink } from './request.ts';
 
 export interface SweeperOptions {
   readonly stateMachine: StateMachine;

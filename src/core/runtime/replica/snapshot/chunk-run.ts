@@ -5,10 +5,10 @@
  * snapshot would be written more slowly than the log grows.
  */
 
-import { SNAPSHOT_CHUNK_BYTES, SNAPSHOT_RUN_BYTES } from '../../../base/limits.js';
-import type { SnapshotDone, SnapshotWriter } from '../../../io/storage/snapshot/snapshot-store.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { crc32OfChunk } from '../../../logic/wire/snapshot-codec.js';
+import { SNAPSHOT_CHUNK_BYTES, SNAPSHOT_RUN_BYTES } from '../../../base/limits.ts';
+import type { SnapshotDone, SnapshotWriter } from '../../../io/storage/snapshot/snapshot-store.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { crc32OfChunk } from '../../../logic/wire/snapshot-codec.ts';
 
 export class ChunkRun {
   readonly #writer = new ByteWriter(new Uint8Array(0));

@@ -3,8 +3,8 @@
  * several times a second, and each offer could start an attempt.
  */
 
-import { FETCH_RETRY_MS } from '../../../base/limits.js';
-import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
+import { FETCH_RETRY_MS } from '../../../base/limits.ts';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.ts';
 
 const FIRST_DELAY_MS = 100;
 

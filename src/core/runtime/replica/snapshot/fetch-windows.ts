@@ -6,7 +6,7 @@
  * take little longer than the fastest one, and shrinks otherwise.
  */
 
-import { CHUNKS_PER_SOURCE } from '../../../base/limits.js';
+import { CHUNKS_PER_SOURCE } from '../../../base/limits.ts';
 
 /** The queueing delay that the window may cause. */
 const TARGET_MS = 70;

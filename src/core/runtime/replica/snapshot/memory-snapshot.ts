@@ -1,7 +1,7 @@
 /** Encodes a frozen state as the bytes of a snapshot file, for a backup of a node that cannot write one. */
 
-import type { FrozenState } from '../../../logic/kv/frozen-state.js';
-import { SnapshotEncoder, type SnapshotHead } from '../../../logic/wire/snapshot-codec.js';
+import type { FrozenState } from '../../../logic/kv/frozen-state.ts';
+import { SnapshotEncoder, type SnapshotHead } from '../../../logic/wire/snapshot-codec.ts';
 
 type Head = Pick<SnapshotHead, 'clusterId' | 'loggedBytes'>;
 

@@ -6,7 +6,7 @@
  * a learner (a node that is not a member yet) sends no heartbeats.
  */
 
-import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.ts';
 
 /** A peer is unresponsive after this long without a response, plus two round trips (X9). */
 export const PEER_SILENCE_MS = 1_000;

@@ -5,16 +5,16 @@
  * writing a file, because checking a suspect state must not replace the last good snapshot.
  */
 
-import type { FrozenState } from '../../../logic/kv/frozen-state.js';
-import { KEPT_DIGESTS, SLICE_MS } from '../../../base/limits.js';
-import type { SnapshotDigest, SnapshotDigestsStatus } from '../../../logic/wire/node-status.js';
+import type { FrozenState } from '../../../logic/kv/frozen-state.ts';
+import { KEPT_DIGESTS, SLICE_MS } from '../../../base/limits.ts';
+import type { SnapshotDigest, SnapshotDigestsStatus } from '../../../logic/wire/node-status.ts';
 import {
   DIGEST_FORMAT,
   SnapshotEncoder,
   type SnapshotHead,
-} from '../../../logic/wire/snapshot-codec.js';
-import type { ReplicaPorts } from '../ports/replica-ports.js';
-import type { StateMachine } from '../ports/state-machine.js';
+} from '../../../logic/wire/snapshot-codec.ts';
+import type { ReplicaPorts } from '../ports/replica-ports.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 
 type Head = Pick<SnapshotHead, 'clusterId' | 'loggedBytes'>;
 

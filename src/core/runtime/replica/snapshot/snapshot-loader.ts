@@ -4,11 +4,11 @@
  * be read until the last chunk is loaded (D26).
  */
 
-import { splitPart, type StatePart } from '../../../logic/kv/frozen-state.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { SLICE_MS } from '../../../base/limits.js';
-import { corruptData } from '../../../io/storage/format/storage-errors.js';
-import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.js';
+import { splitPart, type StatePart } from '../../../logic/kv/frozen-state.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { SLICE_MS } from '../../../base/limits.ts';
+import { corruptData } from '../../../io/storage/format/storage-errors.ts';
+import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.ts';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,
@@ -16,10 +16,10 @@ import {
   SnapshotDecoder,
   type SnapshotEnd,
   type SnapshotPart,
-} from '../../../logic/wire/snapshot-codec.js';
-import type { ReplicaPorts } from '../ports/replica-ports.js';
-import type { FinishedSnapshot } from './snapshotter.js';
-import type { StateMachine } from '../ports/state-machine.js';
+} from '../../../logic/wire/snapshot-codec.ts';
+import type { ReplicaPorts } from '../ports/replica-ports.ts';
+import type { FinishedSnapshot } from './snapshotter.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 
 /**
  * How many items are loaded between two clock checks. The number is small because loading happens

@@ -7,10 +7,10 @@
  * would have to start over again and again (X9).
  */
 
-import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_SNAPSHOT_HOLD_MS } from '../../../base/limits.js';
-import type { ChunkMessage, ChunkRequest } from '../../../logic/wire/relay-codec.js';
-import type { FinishedSnapshot } from './snapshotter.js';
-import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.js';
+import { MAX_LOG_BEHIND_SERVED_BYTES, SERVED_SNAPSHOT_HOLD_MS } from '../../../base/limits.ts';
+import type { ChunkMessage, ChunkRequest } from '../../../logic/wire/relay-codec.ts';
+import type { FinishedSnapshot } from './snapshotter.ts';
+import { StoredSnapshot, type StoredSnapshotOptions } from './stored-snapshot.ts';
 
 export interface SnapshotSourceOptions extends StoredSnapshotOptions {
   readonly send: (to: number, message: ChunkMessage) => void;

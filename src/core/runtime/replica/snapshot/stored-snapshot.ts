@@ -3,11 +3,11 @@
  * when it was written, but it can rot, shrink or disappear while the node runs.
  */
 
-import { crc32OfRange } from '../../../base/codec/checksum.js';
-import { errorIdOf } from '../../../base/errors.js';
-import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.js';
-import { CHUNK_HEADER_BYTES, readChunkHeader } from '../../../logic/wire/snapshot-codec.js';
-import type { FinishedSnapshot } from './snapshotter.js';
+import { crc32OfRange } from '../../../base/codec/checksum.ts';
+import { errorIdOf } from '../../../base/errors.ts';
+import type { SnapshotReader, SnapshotStore } from '../../../io/storage/snapshot/snapshot-store.ts';
+import { CHUNK_HEADER_BYTES, readChunkHeader } from '../../../logic/wire/snapshot-codec.ts';
+import type { FinishedSnapshot } from './snapshotter.ts';
 
 export interface StoredSnapshotOptions {
   readonly store: Pick<SnapshotStore, 'open'>;

@@ -8,10 +8,10 @@
  * to the leader, or with the leadership.
  */
 
-import { MAX_BUSY_NOTICE_MS } from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { BusyNotice } from '../../../logic/wire/relay-codec.js';
-import type { Consensus } from '../ports/consensus.js';
+import { MAX_BUSY_NOTICE_MS } from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { BusyNotice } from '../../../logic/wire/relay-codec.ts';
+import type { Consensus } from '../ports/consensus.ts';
 
 /** An announcement that no command uses within this many ticks is withdrawn. */
 const UNUSED_TICKS = 20;

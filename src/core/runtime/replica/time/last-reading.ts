@@ -9,14 +9,14 @@
  * Each reading therefore has a cover, which names the clock entries that no later leader wrote (V13).
  */
 
-import { decodeCommand, isClockEntry } from '../../../logic/kv/operations/command-codec.js';
-import { ballotsEqual, compareBallots, maxBallot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Storage } from '../../../logic/omnipaxos/model/storage-port.js';
-import type { Clock, HostTime } from '../../../io/platform/ports/index.js';
-import type { ClockAnchor, AnchorStore } from '../../../io/storage/directory/clock-file.js';
-import type { AgedReading, Cover, LeaderReading } from '../../../logic/wire/clock-codec.js';
-import type { Consensus } from '../ports/consensus.js';
+import { decodeCommand, isClockEntry } from '../../../logic/kv/operations/command-codec.ts';
+import { ballotsEqual, compareBallots, maxBallot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Storage } from '../../../logic/omnipaxos/model/storage-port.ts';
+import type { Clock, HostTime } from '../../../io/platform/ports/index.ts';
+import type { ClockAnchor, AnchorStore } from '../../../io/storage/directory/clock-file.ts';
+import type { AgedReading, Cover, LeaderReading } from '../../../logic/wire/clock-codec.ts';
+import type { Consensus } from '../ports/consensus.ts';
 
 /** The stored anchor is replaced once it misjudges the leader's clock by more than this. */
 export const ANCHOR_TOLERANCE_MS = 200;

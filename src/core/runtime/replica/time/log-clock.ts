@@ -15,19 +15,19 @@
  * leader accepts renewals.
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { LogTime } from '../../../logic/kv/application.js';
-import { timeLeftMs } from '../../../logic/kv/model/expiry.js';
-import { MAX_EXPIRED_PER_ENTRY } from '../../../logic/kv/model/format-constants.js';
-import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { MAX_TICKS_AT_ONCE, OUTAGE_MS, TICK_MS } from '../../../base/limits.js';
-import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { ClockMessage } from '../../../logic/wire/clock-codec.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import type { ClockStart, Downtime } from './downtime.js';
-import { RenewalGrace } from './renewal-grace.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { LogTime } from '../../../logic/kv/application.ts';
+import { timeLeftMs } from '../../../logic/kv/model/expiry.ts';
+import { MAX_EXPIRED_PER_ENTRY } from '../../../logic/kv/model/format-constants.ts';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { MAX_TICKS_AT_ONCE, OUTAGE_MS, TICK_MS } from '../../../base/limits.ts';
+import { ballotsEqual, type Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { ClockMessage } from '../../../logic/wire/clock-codec.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import type { ClockStart, Downtime } from './downtime.ts';
+import { RenewalGrace } from './renewal-grace.ts';
 
 /**
  * The leader records its progress at a quarter of the time to the next deadline, within these

@@ -10,9 +10,9 @@
  * time instead would not do, because the later jump would cut short the TTLs that it starts.
  */
 
-import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { RENEWAL_GRACE_MS } from '../../../base/limits.js';
-import type { StateMachine } from '../ports/state-machine.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import { RENEWAL_GRACE_MS } from '../../../base/limits.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 
 interface Stall {
   readonly lostMs: number;

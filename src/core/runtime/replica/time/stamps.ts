@@ -6,11 +6,11 @@
  * entries that an archive fetches after a pause have their times too.
  */
 
-import { INHERITED_STAMP_MS } from '../../../logic/kv/archive-state.js';
-import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { STAMP_INTERVAL_MS } from '../../../base/limits.js';
-import type { Consensus } from '../ports/consensus.js';
-import type { StateMachine } from '../ports/state-machine.js';
+import { INHERITED_STAMP_MS } from '../../../logic/kv/archive-state.ts';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { STAMP_INTERVAL_MS } from '../../../base/limits.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 
 export interface StampsOptions {
   readonly consensus: Pick<Consensus, 'appendNow' | 'canReplicateMore'>;

@@ -6,7 +6,7 @@
  * which is cheap to read, therefore says when to look. Only the uptime decides.
  */
 
-import type { Clock, HostTime } from '../../../io/platform/ports/index.js';
+import type { Clock, HostTime } from '../../../io/platform/ports/index.ts';
 
 /** Well above the resolution of the uptime, which is 10 ms, and below any real suspension. */
 const MIN_SUSPENSION_MS = 100;

@@ -6,9 +6,9 @@
  * history stays in log order (W10).
  */
 
-import type { Removal } from '../../../logic/kv/model/change.js';
-import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
-import { TableDifference } from '../../../logic/kv/table/table-difference.js';
+import type { Removal } from '../../../logic/kv/model/change.ts';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.ts';
+import { TableDifference } from '../../../logic/kv/table/table-difference.ts';
 
 /** Visiting a row or a change costs as much as copying this many bytes. */
 const CHANGE_BYTES = 64;

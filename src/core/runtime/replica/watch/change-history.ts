@@ -16,22 +16,22 @@
  *             index | 255 | key | page of the string | position among its strings | size
  */
 
-import { assertRule } from '../../../base/assert.js';
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { CHANGE_CODE, type Removal } from '../../../logic/kv/model/change.js';
-import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.js';
+import { assertRule } from '../../../base/assert.ts';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { CHANGE_CODE, type Removal } from '../../../logic/kv/model/change.ts';
+import { MAX_TRANSACTION_BYTES } from '../../../logic/kv/model/format-constants.ts';
 import {
   readKey,
   VALUE_KIND,
   writeCheckedValue,
   writeEncodedValue,
-} from '../../../logic/kv/model/value-codec.js';
-import { valueSizeBytes } from '../../../logic/kv/model/value.js';
-import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
-import { PageRing, type Page } from './page-ring.js';
-import type { SelectorIndex } from './selector-index.js';
-import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
+} from '../../../logic/kv/model/value-codec.ts';
+import { valueSizeBytes } from '../../../logic/kv/model/value.ts';
+import { HISTORY_BYTES, HISTORY_VALUE_BYTES, WATCH_RESPONSE_BYTES } from '../../../base/limits.ts';
+import { PageRing, type Page } from './page-ring.ts';
+import type { SelectorIndex } from './selector-index.ts';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.ts';
 
 const PUT_OF_LARGE_VALUE = 0;
 const PUT_OF_PAGED_STRING = 255;

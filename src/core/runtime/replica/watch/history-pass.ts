@@ -6,9 +6,9 @@
  * thousands of watches before it had served them.
  */
 
-import type { KeySelector } from '../../../logic/kv/model/change.js';
-import type { ChangeHistory, ChangeRecord, Selection } from './change-history.js';
-import { SelectorIndex } from './selector-index.js';
+import type { KeySelector } from '../../../logic/kv/model/change.ts';
+import type { ChangeHistory, ChangeRecord, Selection } from './change-history.ts';
+import { SelectorIndex } from './selector-index.ts';
 
 export interface Cursor {
   readonly selector: KeySelector;

@@ -6,13 +6,13 @@
  * waits for its disk, because it might report no changes although there are some (W7, E13).
  */
 
-import { DEADLINE_CHECK_TICKS, MAX_LEADERLESS_TICKS } from '../../../base/limits.js';
-import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.js';
-import type { RequestFor, RequestOf } from '../../../logic/wire/requests.js';
-import type { Consensus } from '../ports/consensus.js';
-import { refuse, type LongPollQueue, type Refusal, type Waiter } from '../requests/request.js';
-import type { SlowDisks } from '../requests/slow-disks.js';
-import type { NativePolls } from './native-polls.js';
+import { DEADLINE_CHECK_TICKS, MAX_LEADERLESS_TICKS } from '../../../base/limits.ts';
+import type { DiskRoom } from '../../../io/storage/directory/disk-reserve.ts';
+import type { RequestFor, RequestOf } from '../../../logic/wire/requests.ts';
+import type { Consensus } from '../ports/consensus.ts';
+import { refuse, type LongPollQueue, type Refusal, type Waiter } from '../requests/request.ts';
+import type { SlowDisks } from '../requests/slow-disks.ts';
+import type { NativePolls } from './native-polls.ts';
 
 export interface LongPollsOptions {
   readonly pid: number;

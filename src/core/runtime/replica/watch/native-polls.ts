@@ -8,12 +8,12 @@
  * A request is "due" when it must be examined, and "parked" while it waits for a change.
  */
 
-import type { StateObserver } from '../../../logic/kv/state-observer.js';
-import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
-import type { TableDifference } from '../../../logic/kv/table/table-difference.js';
-import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../../base/limits.js';
-import type { RequestOf } from '../../../logic/wire/requests.js';
-import type { StateMachine } from '../ports/state-machine.js';
+import type { StateObserver } from '../../../logic/kv/state-observer.ts';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.ts';
+import type { TableDifference } from '../../../logic/kv/table/table-difference.ts';
+import { MAX_LONG_POLL_MS, MAX_LONG_POLLS } from '../../../base/limits.ts';
+import type { RequestOf } from '../../../logic/wire/requests.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
 import {
   hasWaitEnded,
   refuse,
@@ -21,9 +21,9 @@ import {
   type LongPollQueue,
   type Refusal,
   type Waiter,
-} from '../requests/request.js';
-import { DEFAULT_HISTORY_SIZES, type ChangeHistorySizes } from './change-history.js';
-import { WatchPolls } from './watch-polls.js';
+} from '../requests/request.ts';
+import { DEFAULT_HISTORY_SIZES, type ChangeHistorySizes } from './change-history.ts';
+import { WatchPolls } from './watch-polls.ts';
 
 /** Timeouts are checked this often, because a check visits every request. */
 const TIMEOUT_CHECK_MS = 200;

@@ -1,7 +1,7 @@
 /** An append-only buffer of bounded size that drops its oldest page when it is full. */
 
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import type { PagedString } from '../../../logic/kv/model/paged-string.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import type { PagedString } from '../../../logic/kv/model/paged-string.ts';
 
 const PAGE_BYTES = 128 * 1_024;
 const NO_BYTES = new Uint8Array(0);

@@ -3,7 +3,7 @@
  * prefix length that is in use.
  */
 
-import type { KeySelector } from '../../../logic/kv/model/change.js';
+import type { KeySelector } from '../../../logic/kv/model/change.ts';
 
 /** The prefixes of one length. */
 interface PrefixLength {

@@ -6,16 +6,16 @@
  * which makes it due again.
  */
 
-import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
-import type { Removal } from '../../../logic/kv/model/change.js';
-import type { StoredValue } from '../../../logic/kv/model/paged-string.js';
-import type { TableDifference } from '../../../logic/kv/table/table-difference.js';
-import type { StateMachine } from '../ports/state-machine.js';
-import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.js';
-import { ChangeBacklog } from './change-backlog.js';
-import { ChangeHistory, type ChangeRecord, type ChangeHistorySizes } from './change-history.js';
-import { ChangeHistoryPass, type Cursor, type PassHandlers } from './history-pass.js';
-import { SelectorIndex } from './selector-index.js';
+import { WATCH_RESPONSE_BYTES } from '../../../base/limits.ts';
+import type { Removal } from '../../../logic/kv/model/change.ts';
+import type { StoredValue } from '../../../logic/kv/model/paged-string.ts';
+import type { TableDifference } from '../../../logic/kv/table/table-difference.ts';
+import type { StateMachine } from '../ports/state-machine.ts';
+import { hasWaitEnded, refuse, type LongPoll, type Refusal } from '../requests/request.ts';
+import { ChangeBacklog } from './change-backlog.ts';
+import { ChangeHistory, type ChangeRecord, type ChangeHistorySizes } from './change-history.ts';
+import { ChangeHistoryPass, type Cursor, type PassHandlers } from './history-pass.ts';
+import { SelectorIndex } from './selector-index.ts';
 
 /** One call of `answer` sends about this much before the event loop gets control back (R8). */
 const TURN_BYTES = 1_024 * 1_024;

@@ -7,8 +7,8 @@
  * certificate says which node answered.
  */
 
-import type { KnownRoster } from '../../../io/config/addresses-file.js';
-import { NO_ACCESS, type Roster } from '../../../logic/kv/model/access.js';
+import type { KnownRoster } from '../../../io/config/addresses-file.ts';
+import { NO_ACCESS, type Roster } from '../../../logic/kv/model/access.ts';
 
 export interface OwnAddress {
   readonly pid: number;

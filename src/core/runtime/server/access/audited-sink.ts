@@ -1,17 +1,17 @@
 /** Connects a client's requests to the audit log. */
 
-import { LOCAL, type Actor } from '../../../base/audit.js';
-import { describeIdentity, type Caller } from '../../../base/identity.js';
+import { LOCAL, type Actor } from '../../../base/audit.ts';
+import { describeIdentity, type Caller } from '../../../base/identity.ts';
 import {
   DONE,
   outcomeOfError,
   type AuditLog,
   type AuditOutcome,
-} from '../../../io/platform/audit-log.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import { auditOf } from '../../../logic/wire/requests.js';
-import type { ReplySink } from '../../replica/requests/request.js';
-import type { MemberAudit } from './member-audit.js';
+} from '../../../io/platform/audit-log.ts';
+import type { ClientRequestBody, ServerReplyBody } from '../../../logic/wire/client-messages.ts';
+import { auditOf } from '../../../logic/wire/requests.ts';
+import type { ReplySink } from '../../replica/requests/request.ts';
+import type { MemberAudit } from './member-audit.ts';
 
 /** Every response to a client passes through this, so that no outcome escapes the audit. */
 export interface ClientSink extends ReplySink {

@@ -3,15 +3,15 @@
  * token's holder gains no right by this, because it could also join as a node.
  */
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { hexOf } from '../../../base/bytes.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { enrolmentOffer } from '../../../io/founding/index.js';
-import type { Random } from '../../../io/platform/ports/index.js';
-import type { Handler } from '../../../io/port-services/index.js';
-import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
-import type { Invitations } from './invitations.js';
-import type { OwnRequests } from './own-requests.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import { hexOf } from '../../../base/bytes.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { enrolmentOffer } from '../../../io/founding/index.ts';
+import type { Random } from '../../../io/platform/ports/index.ts';
+import type { Handler } from '../../../io/port-services/index.ts';
+import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.ts';
+import type { Invitations } from './invitations.ts';
+import type { OwnRequests } from './own-requests.ts';
 
 export interface EnrolmentServiceOptions {
   readonly requests: Pick<OwnRequests, 'readState' | 'readUsers' | 'change'>;

@@ -1,7 +1,7 @@
 /** How the leader admits nodes if it was started with `omnikv run --members` (M14). Pure. */
 
-import { FOUNDER } from '../../../io/founding/index.js';
-import { admitInOrder, type AdmissionPolicy } from './roster-plan.js';
+import { FOUNDER } from '../../../io/founding/index.ts';
+import { admitInOrder, type AdmissionPolicy } from './roster-plan.ts';
 
 /**
  * Whether no node but the founder has ever been a member, although the list names other nodes.

@@ -2,15 +2,15 @@
 
 import { createHash } from 'node:crypto';
 
-import { OmnikvError } from '../../../base/errors.js';
-import { answerWithData, wait, type Answer, type Question } from '../../../io/founding/index.js';
-import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { StateMachine } from '../../replica/ports/state-machine.js';
-import type { Replica } from '../../replica/replica.js';
-import type { Handler } from '../../../io/port-services/index.js';
-import { isFounding } from './founding-admission.js';
-import type { NodeAccess } from './node-access.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { answerWithData, wait, type Answer, type Question } from '../../../io/founding/index.ts';
+import { INVITATION_ID_BYTES } from '../../../logic/kv/model/access.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import type { StateMachine } from '../../replica/ports/state-machine.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Handler } from '../../../io/port-services/index.ts';
+import { isFounding } from './founding-admission.ts';
+import type { NodeAccess } from './node-access.ts';
 
 export interface FoundingSettings {
   /** The addresses of `--members`. */

@@ -7,7 +7,7 @@
 
 import { createHash } from 'node:crypto';
 
-import { assert } from '../../../base/assert.js';
+import { assert } from '../../../base/assert.ts';
 import {
   formatInvitation,
   idOfPskName,
@@ -18,24 +18,24 @@ import {
   type Authority,
   type RedeemRequest,
   type Welcome,
-} from '../../../io/certificates/index.js';
-import type { Timing } from '../../../io/config/templates.js';
-import { parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { describeIdentity, type Identity } from '../../../base/identity.js';
-import { executeAccess } from '../../../logic/kv/execute/execute-access.js';
-import { isPresented } from '../../../logic/kv/execute/execute-authority.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
-import { trustedIn } from '../../../logic/kv/model/authority.js';
-import { denialError } from '../../../logic/kv/model/denials.js';
-import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../../base/limits.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { Replica } from '../../replica/replica.js';
-import type { LogThrottle } from '../../../io/transport/log-throttle.js';
-import type { Handler } from '../../../io/port-services/index.js';
-import type { NewInvitation } from '../../../logic/wire/client-messages.js';
-import type { AddressBook } from './address-book.js';
-import type { OwnRequests } from './own-requests.js';
+} from '../../../io/certificates/index.ts';
+import type { Timing } from '../../../io/config/templates.ts';
+import { parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { describeIdentity, type Identity } from '../../../base/identity.ts';
+import { executeAccess } from '../../../logic/kv/execute/execute-access.ts';
+import { isPresented } from '../../../logic/kv/execute/execute-authority.ts';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
+import { trustedIn } from '../../../logic/kv/model/authority.ts';
+import { denialError } from '../../../logic/kv/model/denials.ts';
+import { MAX_INVITATION_MS, MAX_INVITATION_SEEDS } from '../../../base/limits.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { LogThrottle } from '../../../io/transport/log-throttle.ts';
+import type { Handler } from '../../../io/port-services/index.ts';
+import type { NewInvitation } from '../../../logic/wire/client-messages.ts';
+import type { AddressBook } from './address-book.ts';
+import type { OwnRequests } from './own-requests.ts';
 
 export interface InvitationsOptions {
   readonly pid: number;

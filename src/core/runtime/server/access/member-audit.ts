@@ -6,11 +6,11 @@
  * which the leader makes for an invitation, and survives a crash of the leader.
  */
 
-import { LOCAL, type Actor, type AuditDetails } from '../../../base/audit.js';
-import { AUDIT_MEMBER_CHANGE_MS } from '../../../base/limits.js';
-import type { Configuration } from '../../../base/membership.js';
-import { DONE, type AuditLog, type AuditOutcome } from '../../../io/platform/audit-log.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { LOCAL, type Actor, type AuditDetails } from '../../../base/audit.ts';
+import { AUDIT_MEMBER_CHANGE_MS } from '../../../base/limits.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import { DONE, type AuditLog, type AuditOutcome } from '../../../io/platform/audit-log.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 
 type Members = Pick<Configuration, 'configurationId' | 'members'>;
 

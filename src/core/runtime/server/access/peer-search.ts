@@ -5,12 +5,12 @@
  * node is at each. It then connects to that node as a peer, and the two announce their addresses.
  */
 
-import { bytesOfHex } from '../../../base/bytes.js';
-import { formatEndpoint, parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import type { Credentials } from '../../../base/identity.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { ClientConnection } from '../../../io/transport/client-connection.js';
-import type { PeerLinks } from '../../../io/transport/peer-links.js';
+import { bytesOfHex } from '../../../base/bytes.ts';
+import { formatEndpoint, parseTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import type { Credentials } from '../../../base/identity.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import { ClientConnection } from '../../../io/transport/client-connection.ts';
+import type { PeerLinks } from '../../../io/transport/peer-links.ts';
 
 const SEARCH_EVERY_MS = 1_000;
 

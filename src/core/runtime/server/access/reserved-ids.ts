@@ -1,7 +1,7 @@
 /** Once the log gives out ids, a node with any other id might share it with another host (M15). */
 
-import type { AccessState } from '../../../logic/kv/model/access.js';
-import type { Refusal } from '../../replica/requests/request.js';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
+import type { Refusal } from '../../replica/requests/request.ts';
 
 /** What the node that is asked for a change of the members knows. */
 interface NodeView {

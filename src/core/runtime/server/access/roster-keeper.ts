@@ -7,19 +7,19 @@
  * have left (N18).
  */
 
-import { LastReason } from '../../../base/last-reason.js';
-import { errorIdOf } from '../../../base/errors.js';
-import { invitationOf, type AccessState } from '../../../logic/kv/model/access.js';
-import type { AccessChange } from '../../../logic/kv/operations/access.js';
-import { ANNOUNCE_EVERY_MS, CANDIDATE_SILENCE_MS } from '../../../base/limits.js';
-import type { Configuration } from '../../../base/membership.js';
-import type { Clock, Logger } from '../../../io/platform/ports/index.js';
-import type { StateMachine } from '../../replica/ports/state-machine.js';
-import type { Replica } from '../../replica/replica.js';
-import type { Announcement } from '../../../logic/wire/announcement-codec.js';
-import { loggedAddress, type AddressBook } from './address-book.js';
-import type { OwnRequests } from './own-requests.js';
-import { nextRosterChange, type AdmissionPolicy, type Candidate } from './roster-plan.js';
+import { LastReason } from '../../../base/last-reason.ts';
+import { errorIdOf } from '../../../base/errors.ts';
+import { invitationOf, type AccessState } from '../../../logic/kv/model/access.ts';
+import type { AccessChange } from '../../../logic/kv/operations/access.ts';
+import { ANNOUNCE_EVERY_MS, CANDIDATE_SILENCE_MS } from '../../../base/limits.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import type { Clock, Logger } from '../../../io/platform/ports/index.ts';
+import type { StateMachine } from '../../replica/ports/state-machine.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Announcement } from '../../../logic/wire/announcement-codec.ts';
+import { loggedAddress, type AddressBook } from './address-book.ts';
+import type { OwnRequests } from './own-requests.ts';
+import { nextRosterChange, type AdmissionPolicy, type Candidate } from './roster-plan.ts';
 
 export interface RosterKeeperOptions {
   readonly pid: number;

@@ -3,9 +3,9 @@
  * replicated list of nodes and their addresses).
  */
 
-import { invitationOf, type AccessState, type RosterNode } from '../../../logic/kv/model/access.js';
-import type { AccessChange } from '../../../logic/kv/operations/access.js';
-import type { Configuration } from '../../../base/membership.js';
+import { invitationOf, type AccessState, type RosterNode } from '../../../logic/kv/model/access.ts';
+import type { AccessChange } from '../../../logic/kv/operations/access.ts';
+import type { Configuration } from '../../../base/membership.ts';
 
 /** An invited node that runs and asks to be admitted. */
 export interface Candidate {

@@ -8,25 +8,25 @@
 
 import { dirname } from 'node:path';
 
-import { AssertionError } from '../../../base/assert.js';
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import { isAuthorityName } from '../../../base/identity.js';
-import { ROTATION_RETRY_MS } from '../../../base/limits.js';
+import { AssertionError } from '../../../base/assert.ts';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { isAuthorityName } from '../../../base/identity.ts';
+import { ROTATION_RETRY_MS } from '../../../base/limits.ts';
 import {
   readText,
   replaceText,
   type Authority,
   type AuthorityDirectory,
-} from '../../../io/certificates/index.js';
-import type { FileSystem, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
+} from '../../../io/certificates/index.ts';
+import type { FileSystem, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
 import {
   presentedIn,
   trustedIn,
   type Phase,
   type PublicAuthority,
-} from '../../../logic/kv/model/authority.js';
-import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
+} from '../../../logic/kv/model/authority.ts';
+import type { AuthorityStep } from '../../../logic/kv/operations/authority.ts';
 
 /** The cryptography of a rotation. Everything is PEM. */
 export interface Signer {

@@ -1,13 +1,13 @@
 /** The steps that the renewals for a rotation and for a restore share. */
 
-import type { CertifiedIdentity } from '../../../base/identity.js';
+import type { CertifiedIdentity } from '../../../base/identity.ts';
 import {
   keyIdOf,
   type Authority,
   type CertificateRequest,
   type issueCertificate,
-} from '../../../io/certificates/index.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
+} from '../../../io/certificates/index.ts';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
 
 /** Whether the certificate's credential still exists. Its name may have been given out again (N19). */
 export function isGranted({ grants }: AccessState, identity: CertifiedIdentity): boolean {

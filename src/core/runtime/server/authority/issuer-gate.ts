@@ -6,11 +6,11 @@
  * its own name. Names therefore suffice, and thousands of connections can be checked in one turn.
  */
 
-import { isAuthorityName, type Caller } from '../../../base/identity.js';
-import type { GateDecision } from '../../../io/transport/access-gate.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
-import { renewalOf, type Phase } from '../../../logic/kv/model/authority.js';
-import type { StepOf } from '../../../logic/kv/operations/authority.js';
+import { isAuthorityName, type Caller } from '../../../base/identity.ts';
+import type { GateDecision } from '../../../io/transport/access-gate.ts';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
+import { renewalOf, type Phase } from '../../../logic/kv/model/authority.ts';
+import type { StepOf } from '../../../logic/kv/operations/authority.ts';
 
 export type Sighting = StepOf<'renewed' | 'lapsed'>;
 

@@ -1,12 +1,12 @@
 /** Passes the key of an authority from node to node, because the log must not hold it (N20). */
 
-import type { Configuration } from '../../../base/membership.js';
-import type { AuthorityDirectory } from '../../../io/certificates/index.js';
-import type { Handler } from '../../../io/port-services/index.js';
-import type { ServiceCaller } from '../../../io/transport/port/node-service.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
-import { trustedIn } from '../../../logic/kv/model/authority.js';
-import { isRetired } from './issuer-gate.js';
+import type { Configuration } from '../../../base/membership.ts';
+import type { AuthorityDirectory } from '../../../io/certificates/index.ts';
+import type { Handler } from '../../../io/port-services/index.ts';
+import type { ServiceCaller } from '../../../io/transport/port/node-service.ts';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
+import { trustedIn } from '../../../logic/kv/model/authority.ts';
+import { isRetired } from './issuer-gate.ts';
 
 export interface KeyServiceOptions {
   readonly clusterId: string;

@@ -2,10 +2,10 @@
 
 import { existsSync } from 'node:fs';
 
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import type { Caller } from '../../../base/identity.js';
-import { AUTHORITY_LOCK_MS, ROTATION_RETRY_MS } from '../../../base/limits.js';
-import type { Credentials } from '../../../base/identity.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import type { Caller } from '../../../base/identity.ts';
+import { AUTHORITY_LOCK_MS, ROTATION_RETRY_MS } from '../../../base/limits.ts';
+import type { Credentials } from '../../../base/identity.ts';
 import {
   AuthorityDirectory,
   createKey,
@@ -17,43 +17,43 @@ import {
   keyIdOf,
   readAuthority,
   readNodeCredentials,
-} from '../../../io/certificates/index.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { machine } from '../../../io/platform/machine.js';
-import type { AuditLog } from '../../../io/platform/audit-log.js';
-import { nodeClock } from '../../../io/platform/node/node-clock.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
-import { nodeRandom } from '../../../io/platform/node/node-random.js';
-import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
-import { nowMs, sleep } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.js';
-import type { GateDecision } from '../../../io/transport/access-gate.js';
-import { LogThrottle } from '../../../io/transport/log-throttle.js';
-import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
-import { formerHolders } from '../../../logic/kv/execute/execute-authority.js';
+} from '../../../io/certificates/index.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import type { AuditLog } from '../../../io/platform/audit-log.ts';
+import { nodeClock } from '../../../io/platform/node/node-clock.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { nodeRandom } from '../../../io/platform/node/node-random.ts';
+import { nodeScheduler } from '../../../io/platform/node/node-scheduler.ts';
+import { nowMs, sleep } from '../../../io/platform/node/real-time.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.ts';
+import type { GateDecision } from '../../../io/transport/access-gate.ts';
+import { LogThrottle } from '../../../io/transport/log-throttle.ts';
+import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.ts';
+import { formerHolders } from '../../../logic/kv/execute/execute-authority.ts';
 import {
   NEVER_ROTATED,
   renewalOf,
   type PublicAuthority,
-} from '../../../logic/kv/model/authority.js';
-import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.js';
-import type { AuthorityStep } from '../../../logic/kv/operations/authority.js';
-import { predecessorsOf } from '../../../logic/kv/predecessors.js';
+} from '../../../logic/kv/model/authority.ts';
+import { OPERATOR_LEVEL } from '../../../logic/kv/model/format-constants.ts';
+import type { AuthorityStep } from '../../../logic/kv/operations/authority.ts';
+import { predecessorsOf } from '../../../logic/kv/predecessors.ts';
 import {
   isIssuedByCluster,
   type AuthorityStatus,
   type GatewayReport,
-} from '../../../logic/wire/node-status.js';
-import type { AnswerTo } from '../../../logic/wire/requests.js';
-import type { StateMachine } from '../../replica/ports/state-machine.js';
-import type { Replica } from '../../replica/replica.js';
-import { OwnRequests } from '../access/own-requests.js';
-import { AuthorityKeeper } from './authority-keeper.js';
-import { IssuerGate, type Sighting } from './issuer-gate.js';
-import { KeyService } from './key-service.js';
-import { Renewals } from './renewals.js';
-import { SuccessorRenewals } from './successor-renewals.js';
+} from '../../../logic/wire/node-status.ts';
+import type { AnswerTo } from '../../../logic/wire/requests.ts';
+import type { StateMachine } from '../../replica/ports/state-machine.ts';
+import type { Replica } from '../../replica/replica.ts';
+import { OwnRequests } from '../access/own-requests.ts';
+import { AuthorityKeeper } from './authority-keeper.ts';
+import { IssuerGate, type Sighting } from './issuer-gate.ts';
+import { KeyService } from './key-service.ts';
+import { Renewals } from './renewals.ts';
+import { SuccessorRenewals } from './successor-renewals.ts';
 
 /** What a rotation needs of the node's port. */
 interface AuthorityNetwork {

@@ -3,14 +3,14 @@
 import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { reasonOf } from '../../../base/errors.js';
-import { isAdoptedKey, readText } from '../../../io/certificates/index.js';
-import { readAddressesFile } from '../../../io/config/addresses-file.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { parseFailureFile } from '../../../io/config/run-file.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { isRemoved } from '../../../logic/kv/model/access.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { isAdoptedKey, readText } from '../../../io/certificates/index.ts';
+import { readAddressesFile } from '../../../io/config/addresses-file.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { parseFailureFile } from '../../../io/config/run-file.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { isRemoved } from '../../../logic/kv/model/access.ts';
 
 /** The key, those of an open rotation, and their unfinished copies. */
 const KEY_FILE = /^ca(?:-\d+-[0-9a-f]{64}|-omnikv-draft)?\.key(?:\.[0-9a-f]+\.tmp)?$|^ca\.tmp$/;

@@ -6,22 +6,22 @@
  * that the client has stored it, and only then does the credential count as renewed (N43).
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { describeIdentity } from '../../../base/identity.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { describeIdentity } from '../../../base/identity.ts';
 import {
   issueCertificate,
   keyIdOf,
   type AuthorityDirectory,
   type RenewalAnswer,
-} from '../../../io/certificates/index.js';
-import type { LogThrottle } from '../../../io/transport/log-throttle.js';
-import type { Handler } from '../../../io/port-services/index.js';
-import type { ServiceCaller } from '../../../io/transport/port/node-service.js';
-import { renewalOf, trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
-import { denialError } from '../../../logic/kv/model/denials.js';
-import type { OwnRequests } from '../access/own-requests.js';
-import { isGranted, IssuedCertificates } from './client-renewal.js';
-import { isRetired } from './issuer-gate.js';
+} from '../../../io/certificates/index.ts';
+import type { LogThrottle } from '../../../io/transport/log-throttle.ts';
+import type { Handler } from '../../../io/port-services/index.ts';
+import type { ServiceCaller } from '../../../io/transport/port/node-service.ts';
+import { renewalOf, trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.ts';
+import { denialError } from '../../../logic/kv/model/denials.ts';
+import type { OwnRequests } from '../access/own-requests.ts';
+import { isGranted, IssuedCertificates } from './client-renewal.ts';
+import { isRetired } from './issuer-gate.ts';
 
 export interface RenewalsOptions {
   readonly clusterId: string;

@@ -4,16 +4,16 @@
  * so the client keeps its rights.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { describeIdentity } from '../../../base/identity.js';
-import type { Authority, issueCertificate, RenewalAnswer } from '../../../io/certificates/index.js';
-import type { Handler, RequestTo } from '../../../io/port-services/index.js';
-import type { ServiceCaller } from '../../../io/transport/port/node-service.js';
-import type { AccessState } from '../../../logic/kv/model/access.js';
-import { trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.js';
-import type { Predecessor } from '../../../logic/kv/predecessors.js';
-import type { OwnRequests } from '../access/own-requests.js';
-import { isGranted, IssuedCertificates } from './client-renewal.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { describeIdentity } from '../../../base/identity.ts';
+import type { Authority, issueCertificate, RenewalAnswer } from '../../../io/certificates/index.ts';
+import type { Handler, RequestTo } from '../../../io/port-services/index.ts';
+import type { ServiceCaller } from '../../../io/transport/port/node-service.ts';
+import type { AccessState } from '../../../logic/kv/model/access.ts';
+import { trustedIn, type PublicAuthority } from '../../../logic/kv/model/authority.ts';
+import type { Predecessor } from '../../../logic/kv/predecessors.ts';
+import type { OwnRequests } from '../access/own-requests.ts';
+import { isGranted, IssuedCertificates } from './client-renewal.ts';
 
 export interface SuccessorRenewalsOptions {
   readonly clusterId: string;

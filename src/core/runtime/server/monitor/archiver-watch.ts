@@ -6,15 +6,15 @@
 import { existsSync, readFileSync } from 'node:fs';
 import * as z from 'zod/mini';
 
-import { ARCHIVER_STATES, type ArchiverState, type Companion } from '../../../base/companion.js';
-import { parseJson } from '../../../base/json.js';
-import { withRemedies } from '../../../base/remedies.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import { FAILURE_FILE, PROCESS } from '../../../io/config/run-file.js';
-import { machine } from '../../../io/platform/machine.js';
-import type { ProcessIdentity } from '../../../io/platform/ports/processes.js';
-import type { Exposition } from './exposition.js';
-import { isAlive } from './gateway-watch.js';
+import { ARCHIVER_STATES, type ArchiverState, type Companion } from '../../../base/companion.ts';
+import { parseJson } from '../../../base/json.ts';
+import { withRemedies } from '../../../base/remedies.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import { FAILURE_FILE, PROCESS } from '../../../io/config/run-file.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import type { ProcessIdentity } from '../../../io/platform/ports/processes.ts';
+import type { Exposition } from './exposition.ts';
+import { isAlive } from './gateway-watch.ts';
 
 const RECORD = z.extend(PROCESS, {
   place: z.string(),

@@ -1,6 +1,6 @@
 /** Logs when a condition begins and ends, and stays brief about one that comes and goes. */
 
-import type { Logger } from '../../../io/platform/ports/index.js';
+import type { Logger } from '../../../io/platform/ports/index.ts';
 
 /** After this many beginnings in quick succession, one is logged for each interval. */
 const BURST_COUNT = 3;

@@ -6,7 +6,7 @@
  * long command, and it is over by the time that the node can report it.
  */
 
-import type { Symptom } from '../../../logic/wire/node-status.js';
+import type { Symptom } from '../../../logic/wire/node-status.ts';
 
 const WINDOW_MS = 8_000;
 const MIN_DELAY_COUNT = 3;

@@ -7,8 +7,8 @@
  * The watch writes nothing itself, so an idle node notices a bad disk at its next write.
  */
 
-import type { SyncObserver } from '../../../io/platform/node/measured-sync-pace.js';
-import type { Symptom } from '../../../logic/wire/node-status.js';
+import type { SyncObserver } from '../../../io/platform/node/measured-sync-pace.ts';
+import type { Symptom } from '../../../logic/wire/node-status.ts';
 
 /** A disk is slow after this many slow syncs in a row, or if slow syncs fill much of the window. */
 const SLOW_SYNC_MS = 200;

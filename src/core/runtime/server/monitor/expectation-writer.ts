@@ -1,17 +1,17 @@
 /** Stores what a node has seen working in the replicated state. Its callers repeat a lost write. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
 import {
   expectationOf,
   EXPECTATIONS,
   expectsGateway,
   formatGatewayExpectation,
   type Expectation,
-} from '../../../logic/kv/expectations.js';
-import type { KvStateMachine } from '../../../logic/kv/index.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { OwnRequests } from '../access/own-requests.js';
+} from '../../../logic/kv/expectations.ts';
+import type { KvStateMachine } from '../../../logic/kv/index.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import type { OwnRequests } from '../access/own-requests.ts';
 
 export interface ExpectationWriterOptions {
   readonly stateMachine: Pick<KvStateMachine, 'store' | 'isLoading'>;

@@ -1,6 +1,6 @@
 /** Writes metrics in the Prometheus text format, version 0.0.4. */
 
-import { printable } from '../../../base/text.js';
+import { printable } from '../../../base/text.ts';
 
 export type Labels = Readonly<Record<string, string | number>>;
 

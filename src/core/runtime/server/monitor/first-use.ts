@@ -5,9 +5,9 @@
 
 import { existsSync, unlinkSync } from 'node:fs';
 
-import { beginsUnlisted } from '../../../logic/redis-commands/batch/batch.js';
-import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
-import { isRedisRequest, reachOfRequest } from '../../../logic/wire/requests.js';
+import { beginsUnlisted } from '../../../logic/redis-commands/batch/batch.ts';
+import type { ClientRequestBody } from '../../../logic/wire/client-messages.ts';
+import { isRedisRequest, reachOfRequest } from '../../../logic/wire/requests.ts';
 
 /** Returns a listener for all requests, or undefined if there is no file to remove. */
 export function watchFirstUse(unusedFile: string): ((body: ClientRequestBody) => void) | undefined {

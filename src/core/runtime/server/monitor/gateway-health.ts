@@ -1,7 +1,7 @@
 /** The readiness and metrics of Redis gateways, as both the nodes and a gateway itself serve them. */
 
-import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
-import type { Exposition, Labels } from './exposition.js';
+import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.ts';
+import type { Exposition, Labels } from './exposition.ts';
 
 type Measured = Omit<GatewayStatus, 'id'> & { readonly labels?: Labels };
 

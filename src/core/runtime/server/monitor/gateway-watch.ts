@@ -6,10 +6,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import type { Companion } from '../../../base/companion.js';
-import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.js';
-import { MAX_REPORT_AGE_MS, whyGatewayNotReady } from './gateway-health.js';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import type { Companion } from '../../../base/companion.ts';
+import type { GatewayReport, GatewayStatus } from '../../../logic/wire/node-status.ts';
+import { MAX_REPORT_AGE_MS, whyGatewayNotReady } from './gateway-health.ts';
 
 export class GatewayWatch {
   /** Whether a gateway was configured when the node started, or is supervised by it. */

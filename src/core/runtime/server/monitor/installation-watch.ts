@@ -3,8 +3,8 @@
  * The node keeps serving: one deployment prunes all hosts at once, so an exit would cost the quorum.
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { reasonOf } from '../../../base/errors.ts';
+import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 
 const CHECK_MS = 10_000;
 

@@ -1,9 +1,9 @@
 /** The callers that a node keeps rejecting, as after a restore, a revocation or an upgrade. */
 
-import { describeIdentity, type Caller, type Identity } from '../../../base/identity.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { GateDecision } from '../../../io/transport/access-gate.js';
-import type { Lockout } from '../../../logic/wire/node-conditions.js';
+import { describeIdentity, type Caller, type Identity } from '../../../base/identity.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { GateDecision } from '../../../io/transport/access-gate.ts';
+import type { Lockout } from '../../../logic/wire/node-conditions.ts';
 
 /** A single command with a wrong certificate gives up sooner, and causes no warning. */
 const PERSISTENT_MS = 4_000;

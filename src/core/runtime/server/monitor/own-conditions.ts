@@ -1,15 +1,15 @@
 /** The conditions that a node's process knows of, beside those of its replica. This module is pure. */
 
-import type { Identity } from '../../../base/identity.js';
-import { REPEATED_DAMAGE_MS } from '../../../io/founding/index.js';
-import type { KvStateMachine } from '../../../logic/kv/index.js';
-import { predecessorsOf } from '../../../logic/kv/predecessors.js';
+import type { Identity } from '../../../base/identity.ts';
+import { REPEATED_DAMAGE_MS } from '../../../io/founding/index.ts';
+import type { KvStateMachine } from '../../../logic/kv/index.ts';
+import { predecessorsOf } from '../../../logic/kv/predecessors.ts';
 import type {
   Lockout,
   NodeCondition,
   Rival,
   Sibling,
-} from '../../../logic/wire/node-conditions.js';
+} from '../../../logic/wire/node-conditions.ts';
 
 export function conditionsOf(known: {
   readonly clusterId: string;

@@ -1,8 +1,8 @@
 /** Times how long each peer has been silent: the only evidence about a node whose event loop is blocked. */
 
-import type { PeerLinks } from '../../../io/transport/peer-links.js';
-import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.js';
-import type { LinkStatus } from '../../../logic/wire/node-status.js';
+import type { PeerLinks } from '../../../io/transport/peer-links.ts';
+import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.ts';
+import type { LinkStatus } from '../../../logic/wire/node-status.ts';
 
 /** Shorter times are not reported, because a single late heartbeat round is no fault. */
 const MIN_REPORTED_MS = 1_000;

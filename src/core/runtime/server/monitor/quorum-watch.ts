@@ -1,8 +1,8 @@
 /** Times how long a node has been with or without a leader that has a quorum. */
 
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.js';
-import type { WithoutQuorum } from '../../../logic/wire/node-status.js';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { OmniPaxosStatus } from '../../../logic/omnipaxos/omnipaxos.ts';
+import type { WithoutQuorum } from '../../../logic/wire/node-status.ts';
 
 const SAMPLE_INTERVAL_MS = 100;
 /** A shorter interruption is not reported, because an election is no fault. */

@@ -1,8 +1,8 @@
 /** Decides whether a node should get requests, which also paces a rolling upgrade. */
 
-import type { Replica } from '../../replica/replica.js';
-import { formatDuration } from '../../../base/text.js';
-import type { Symptom } from '../../../logic/wire/node-status.js';
+import type { Replica } from '../../replica/replica.ts';
+import { formatDuration } from '../../../base/text.ts';
+import type { Symptom } from '../../../logic/wire/node-status.ts';
 
 export type ReadinessSource = Pick<
   Replica,

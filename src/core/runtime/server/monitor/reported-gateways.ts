@@ -3,14 +3,14 @@
  * Each gateway tells every member, so a new leader knows as much as the old one without any log entry.
  */
 
-import type { Clock } from '../../../io/platform/ports/index.js';
+import type { Clock } from '../../../io/platform/ports/index.ts';
 import type {
   AssertionNotice,
   GatewayNotice,
   ReportedGateway,
-} from '../../../logic/wire/node-status.js';
-import { MAX_REPORT_AGE_MS } from './gateway-health.js';
-import { hasForgottenGateways } from '../../../logic/kv/expectations.js';
+} from '../../../logic/wire/node-status.ts';
+import { MAX_REPORT_AGE_MS } from './gateway-health.ts';
+import { hasForgottenGateways } from '../../../logic/kv/expectations.ts';
 
 const KEPT_MS = 3_600_000;
 const MAX_GATEWAYS = 256;

@@ -6,10 +6,10 @@
  * read and the first write of a turn are timed, and each counts for all of its kind in that turn.
  */
 
-import type { ErrorId } from '../../../base/errors.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import type { ReplySink } from '../../replica/requests/request.js';
-import { Histogram } from './exposition.js';
+import type { ErrorId } from '../../../base/errors.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import type { ReplySink } from '../../replica/requests/request.ts';
+import { Histogram } from './exposition.ts';
 
 export class RequestTimer {
   readonly durations = new Histogram();

@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto';
 
-import type { SnapshotDigestsStatus } from '../../../logic/wire/node-status.js';
-import type { Exposition } from './exposition.js';
+import type { SnapshotDigestsStatus } from '../../../logic/wire/node-status.ts';
+import type { Exposition } from './exposition.ts';
 
 /**
  * The metrics need no credential, and the difference of two digests can reveal a changed value, so

@@ -9,7 +9,7 @@
 
 import { unlink } from 'node:fs/promises';
 
-import { nodeClock } from '../../../io/platform/node/node-clock.js';
+import { nodeClock } from '../../../io/platform/node/node-clock.ts';
 
 /** Bounds the work that a client can cause by polling. */
 const MIN_INTERVAL_MS = 250;

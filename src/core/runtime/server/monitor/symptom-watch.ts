@@ -6,12 +6,12 @@
  * so it never wakes an idle node.
  */
 
-import type { Clock, Logger } from '../../../io/platform/ports/index.js';
-import { SYMPTOM_EVENTS, type Symptom } from '../../../logic/wire/node-status.js';
-import { ConditionLog } from './condition-log.js';
-import { CpuWatch } from './cpu-watch.js';
-import { NOTABLE_DELAY_MS, type DiskWatch } from './disk-watch.js';
-import { PeerWatch, type WatchedProtocol } from './peer-watch.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.ts';
+import { SYMPTOM_EVENTS, type Symptom } from '../../../logic/wire/node-status.ts';
+import { ConditionLog } from './condition-log.ts';
+import { CpuWatch } from './cpu-watch.ts';
+import { NOTABLE_DELAY_MS, type DiskWatch } from './disk-watch.ts';
+import { PeerWatch, type WatchedProtocol } from './peer-watch.ts';
 
 const EVALUATION_INTERVAL_MS = 100;
 /** A peer that keeps its connection open is logged after it has been silent for this long. */

@@ -5,9 +5,9 @@
  * `NotifyAccess=all` to accept the message from that child process.
  */
 
-import { execFile } from '../../../io/platform/node/without-execa.js';
-import type { Logger, Scheduler } from '../../../io/platform/ports/index.js';
-import type { HealthSource } from '../../../io/transport/port/health-server.js';
+import { execFile } from '../../../io/platform/node/without-execa.ts';
+import type { Logger, Scheduler } from '../../../io/platform/ports/index.ts';
+import type { HealthSource } from '../../../io/transport/port/health-server.ts';
 
 const POLL_MS = 50;
 

@@ -1,11 +1,11 @@
 /** The busiest clients that Redis gateways have lately reported to this node. */
 
-import type { Clock } from '../../../io/platform/ports/index.js';
+import type { Clock } from '../../../io/platform/ports/index.ts';
 import type {
   ClientTraffic,
   ReportedTraffic,
   TrafficNotice,
-} from '../../../logic/wire/client-traffic.js';
+} from '../../../logic/wire/client-traffic.ts';
 
 /** A busy gateway reports every second, and a few seconds later while it waits for a quorum. */
 const KEPT_MS = 5_000;

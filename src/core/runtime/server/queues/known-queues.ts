@@ -1,7 +1,7 @@
 /** Finds the job queues of the applied state, and notes from which of them the workers take jobs. */
 
-import { copyOf, type ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_KEY_BYTES, MAX_WATCHED_QUEUES } from '../../../base/limits.js';
+import { copyOf, type ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_KEY_BYTES, MAX_WATCHED_QUEUES } from '../../../base/limits.ts';
 import {
   addQueue,
   keysOfQueue,
@@ -9,13 +9,13 @@ import {
   type Candidate,
   type JobQueue,
   type WorkerReader,
-} from '../../../logic/job-queues/index.js';
-import type { KvStateMachine } from '../../../logic/kv/index.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import { thinOut } from '../../../logic/redis-commands/batch/queue-keys.js';
-import type { QueueTimers } from './queue-timers.js';
-import type { Slices } from './slices.js';
-import { digestOf, MAX_UNRECOGNISED_LISTS, type WorkerRecord } from './worker-record.js';
+} from '../../../logic/job-queues/index.ts';
+import type { KvStateMachine } from '../../../logic/kv/index.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import { thinOut } from '../../../logic/redis-commands/batch/queue-keys.ts';
+import type { QueueTimers } from './queue-timers.ts';
+import type { Slices } from './slices.ts';
+import { digestOf, MAX_UNRECOGNISED_LISTS, type WorkerRecord } from './worker-record.ts';
 
 export interface KnownQueue {
   readonly db: number;

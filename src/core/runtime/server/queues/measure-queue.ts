@@ -1,7 +1,7 @@
 /** Counts the jobs of one queue, and finds out whether its workers are in trouble. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { QUEUE_STUCK_MS } from '../../../base/limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { QUEUE_STUCK_MS } from '../../../base/limits.ts';
 import {
   backlogOf,
   countJobs,
@@ -10,10 +10,10 @@ import {
   type JobState,
   type LibraryName,
   type QueueDetails,
-} from '../../../logic/job-queues/index.js';
-import type { KnownQueue, Reading } from './known-queues.js';
-import { QueueTimers, type Moment, type TroubleTimes } from './queue-timers.js';
-import { digestOf } from './worker-record.js';
+} from '../../../logic/job-queues/index.ts';
+import type { KnownQueue, Reading } from './known-queues.ts';
+import { QueueTimers, type Moment, type TroubleTimes } from './queue-timers.ts';
+import { digestOf } from './worker-record.ts';
 
 export interface QueueFigures extends JobCounts, QueueDetails, TroubleTimes {
   readonly library: LibraryName;

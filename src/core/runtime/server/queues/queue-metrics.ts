@@ -1,11 +1,11 @@
 /** The series of the job queues. Each queue counts in one series of a metric, so any sum is right. */
 
-import { textOfBytes } from '../../../base/codec/byte-string.js';
-import { MAX_NAMED_QUEUES, QUEUE_STUCK_MS } from '../../../base/limits.js';
-import { printable } from '../../../base/text.js';
-import { backlogOf } from '../../../logic/job-queues/index.js';
-import type { Exposition, Labels } from '../monitor/exposition.js';
-import type { QueueFigures } from './measure-queue.js';
+import { textOfBytes } from '../../../base/codec/byte-string.ts';
+import { MAX_NAMED_QUEUES, QUEUE_STUCK_MS } from '../../../base/limits.ts';
+import { printable } from '../../../base/text.ts';
+import { backlogOf } from '../../../logic/job-queues/index.ts';
+import type { Exposition, Labels } from '../monitor/exposition.ts';
+import type { QueueFigures } from './measure-queue.ts';
 
 const MAX_LABEL_LENGTH = 200;
 

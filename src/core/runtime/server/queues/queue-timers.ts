@@ -1,7 +1,7 @@
 /** Measures how long a queue has been in trouble. The record carries each time to the next leader. */
 
-import type { Outcomes } from '../../../logic/job-queues/index.js';
-import type { WorkerRecord } from './worker-record.js';
+import type { Outcomes } from '../../../logic/job-queues/index.ts';
+import type { WorkerRecord } from './worker-record.ts';
 
 export interface Moment {
   /** Monotonic. */

@@ -4,19 +4,19 @@
  * statistics of Redis nor eviction count as a use of a key.
  */
 
-import { AssertionError } from '../../../base/assert.js';
-import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { workerKeys } from '../../../logic/job-queues/index.js';
-import { expectationOf } from '../../../logic/kv/expectations.js';
-import type { KvStateMachine } from '../../../logic/kv/index.js';
-import type { Replica } from '../../replica/replica.js';
-import type { ExpectationWriter } from '../monitor/expectation-writer.js';
-import type { Exposition } from '../monitor/exposition.js';
-import { KnownQueues, type Reading } from './known-queues.js';
-import { measureQueue, type QueueFigures } from './measure-queue.js';
-import { chooseNamed, writeQueueMetrics } from './queue-metrics.js';
-import { Slices } from './slices.js';
-import { WorkerRecord } from './worker-record.js';
+import { AssertionError } from '../../../base/assert.ts';
+import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import { workerKeys } from '../../../logic/job-queues/index.ts';
+import { expectationOf } from '../../../logic/kv/expectations.ts';
+import type { KvStateMachine } from '../../../logic/kv/index.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { ExpectationWriter } from '../monitor/expectation-writer.ts';
+import type { Exposition } from '../monitor/exposition.ts';
+import { KnownQueues, type Reading } from './known-queues.ts';
+import { measureQueue, type QueueFigures } from './measure-queue.ts';
+import { chooseNamed, writeQueueMetrics } from './queue-metrics.ts';
+import { Slices } from './slices.ts';
+import { WorkerRecord } from './worker-record.ts';
 
 export interface QueueWatchOptions {
   readonly stateMachine: Pick<KvStateMachine, 'store'>;

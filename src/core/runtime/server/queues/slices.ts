@@ -1,7 +1,7 @@
 /** Cuts a long series of reads into short slices of the event loop, and measures their time. */
 
-import type { Clock, Scheduler } from '../../../io/platform/ports/index.js';
-import type { RunRead, WorkerReader } from '../../../logic/job-queues/index.js';
+import type { Clock, Scheduler } from '../../../io/platform/ports/index.ts';
+import type { RunRead, WorkerReader } from '../../../logic/job-queues/index.ts';
 
 const SLICE_MS = 2;
 /** A slice that took longer was probably suspended, which costs no CPU time. */

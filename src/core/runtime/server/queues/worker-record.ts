@@ -5,9 +5,9 @@
  * therefore also takes lists of which it only knows that a client has popped from them.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_WATCHED_QUEUES } from '../../../base/limits.js';
-import { Digest } from '../../../logic/kv/digest.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_WATCHED_QUEUES } from '../../../base/limits.ts';
+import { Digest } from '../../../logic/kv/digest.ts';
 
 /** An application can pop from any number of lists that are no queues, so these must not displace a queue. */
 export const MAX_UNRECOGNISED_LISTS = 1_000;

@@ -5,21 +5,21 @@
  * one history, no two nodes can each be a member and have removed the other, so that is the proof.
  */
 
-import { errorIdOf } from '../../../base/errors.js';
-import type { NodeIdentity } from '../../../base/identity.js';
-import { ABANDONED_CHECK_MS, ABANDONED_WATCH_MS } from '../../../base/limits.js';
-import type { Configuration } from '../../../base/membership.js';
-import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import type { NodeIdentity } from '../../../base/identity.ts';
+import { ABANDONED_CHECK_MS, ABANDONED_WATCH_MS } from '../../../base/limits.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 import {
   PORT_SERVICES,
   type Handler,
   type RequestTo,
   type ResponseOf,
-} from '../../../io/port-services/index.js';
-import type { NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
-import type { Rival } from '../../../logic/wire/node-conditions.js';
-import type { AbandonedMember } from './retirement.js';
-import { Rivals } from './rivals.js';
+} from '../../../io/port-services/index.ts';
+import type { NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.ts';
+import type { Rival } from '../../../logic/wire/node-conditions.ts';
+import type { AbandonedMember } from './retirement.ts';
+import { Rivals } from './rivals.ts';
 
 const SERVICE = PORT_SERVICES.abandonment;
 

@@ -5,8 +5,8 @@
  * the key of an authority. A blank line separates the entries of several rotations.
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import type { Credentials } from '../../../base/identity.js';
+import { reasonOf } from '../../../base/errors.ts';
+import type { Credentials } from '../../../base/identity.ts';
 import {
   describeAuthority,
   isOwnAuthority,
@@ -14,8 +14,8 @@ import {
   parseCredentials,
   readText,
   replaceText,
-} from '../../../io/certificates/index.js';
-import type { FileSystem, Logger } from '../../../io/platform/ports/index.js';
+} from '../../../io/certificates/index.ts';
+import type { FileSystem, Logger } from '../../../io/platform/ports/index.ts';
 
 /** A node's credentials, with what a handshake must look up quickly. */
 export interface NamedCredentials {

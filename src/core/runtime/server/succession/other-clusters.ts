@@ -1,28 +1,28 @@
 /** Connects the search for successors, predecessors, siblings and abandoned halves to a node's port and files. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { Credentials } from '../../../base/identity.js';
-import { describeAuthority, readNodeCredentials } from '../../../io/certificates/index.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
-import type { AuditLog } from '../../../io/platform/audit-log.js';
-import { nodeClock } from '../../../io/platform/node/node-clock.js';
-import { nodeFileSystem } from '../../../io/platform/node/node-file-system.js';
-import { nodeScheduler } from '../../../io/platform/node/node-scheduler.js';
-import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.js';
-import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
-import type { KvStateMachine } from '../../../logic/kv/index.js';
-import { predecessorsOf, type Predecessor } from '../../../logic/kv/predecessors.js';
-import type { Rival, Sibling } from '../../../logic/wire/node-conditions.js';
-import { AbandonedHalves, type AbandonedHalvesOptions } from './abandoned-halves.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Credentials } from '../../../base/identity.ts';
+import { describeAuthority, readNodeCredentials } from '../../../io/certificates/index.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
+import type { AuditLog } from '../../../io/platform/audit-log.ts';
+import { nodeClock } from '../../../io/platform/node/node-clock.ts';
+import { nodeFileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { nodeScheduler } from '../../../io/platform/node/node-scheduler.ts';
+import { offerByCertificate, PORT_SERVICES } from '../../../io/port-services/index.ts';
+import type { CallService, NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.ts';
+import type { KvStateMachine } from '../../../logic/kv/index.ts';
+import { predecessorsOf, type Predecessor } from '../../../logic/kv/predecessors.ts';
+import type { Rival, Sibling } from '../../../logic/wire/node-conditions.ts';
+import { AbandonedHalves, type AbandonedHalvesOptions } from './abandoned-halves.ts';
 import {
   FormerCertificates,
   hintOf,
   withNames,
   type NamedCredentials,
-} from './former-certificates.js';
-import type { Retirement } from './retirement.js';
-import { Siblings, type SiblingsOptions } from './siblings.js';
-import { Succession, type SuccessionOptions } from './succession.js';
+} from './former-certificates.ts';
+import type { Retirement } from './retirement.ts';
+import { Siblings, type SiblingsOptions } from './siblings.ts';
+import { Succession, type SuccessionOptions } from './succession.ts';
 
 /** What this file needs of the node's port. */
 interface Port {

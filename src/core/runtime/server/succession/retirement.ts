@@ -2,16 +2,16 @@
 
 import { resolve } from 'node:path';
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
 import {
   encodeSuccessorsFile,
   readSuccessorsFile,
   type StoredSuccessors,
-} from '../../../io/config/successors-file.js';
-import type { FileSystem, Logger } from '../../../io/platform/ports/index.js';
-import { replaceDataFile } from '../../../io/storage/directory/data-directory.js';
+} from '../../../io/config/successors-file.ts';
+import type { FileSystem, Logger } from '../../../io/platform/ports/index.ts';
+import { replaceDataFile } from '../../../io/storage/directory/data-directory.ts';
 
 type RetiredFor = NonNullable<StoredSuccessors['retiredFor']>;
 export type AbandonedMember = NonNullable<StoredSuccessors['abandoned']>[number];

@@ -1,7 +1,7 @@
 /** The clusters that can accept writes beside this one, for as long as a node keeps meeting them (N64). */
 
-import type { Clock, Logger } from '../../../io/platform/ports/index.js';
-import type { Rival, Sibling } from '../../../logic/wire/node-conditions.js';
+import type { Clock, Logger } from '../../../io/platform/ports/index.ts';
+import type { Rival, Sibling } from '../../../logic/wire/node-conditions.ts';
 
 export class Rivals<Met extends Rival | Sibling = Rival> {
   readonly #options: { readonly keptMs: number; readonly clock: Clock; readonly logger: Logger };

@@ -6,15 +6,15 @@
  * each may have writes that the other lacks.
  */
 
-import { errorIdOf } from '../../../base/errors.js';
-import type { NodeIdentity } from '../../../base/identity.js';
-import { ABANDONED_CHECK_MS, ABANDONED_WATCH_MS } from '../../../base/limits.js';
-import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { PORT_SERVICES, type Handler, type RequestTo } from '../../../io/port-services/index.js';
-import type { NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.js';
-import type { Predecessor } from '../../../logic/kv/predecessors.js';
-import type { Branch, Sibling } from '../../../logic/wire/node-conditions.js';
-import { Rivals } from './rivals.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import type { NodeIdentity } from '../../../base/identity.ts';
+import { ABANDONED_CHECK_MS, ABANDONED_WATCH_MS } from '../../../base/limits.ts';
+import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import { PORT_SERVICES, type Handler, type RequestTo } from '../../../io/port-services/index.ts';
+import type { NodeAnswer, NodeCall } from '../../../io/transport/port/node-service.ts';
+import type { Predecessor } from '../../../logic/kv/predecessors.ts';
+import type { Branch, Sibling } from '../../../logic/wire/node-conditions.ts';
+import { Rivals } from './rivals.ts';
 
 const SERVICE = PORT_SERVICES.siblings;
 /** The holder of a retired authority's key can name any number of clusters. */

@@ -6,23 +6,23 @@
  * clusters have the same users and authority, so clients could otherwise write to either.
  */
 
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import type { NodeIdentity } from '../../../base/identity.js';
-import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import type { NodeIdentity } from '../../../base/identity.ts';
+import type { Clock, Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 import {
   PORT_SERVICES,
   type Handler,
   type Successor,
   type SuccessorClaim,
-} from '../../../io/port-services/index.js';
+} from '../../../io/port-services/index.ts';
 import type {
   NodeAnswer,
   NodeCall,
   ServiceCaller,
-} from '../../../io/transport/port/node-service.js';
-import type { Predecessor } from '../../../logic/kv/predecessors.js';
-import type { Rival } from '../../../logic/wire/node-conditions.js';
-import { Rivals } from './rivals.js';
+} from '../../../io/transport/port/node-service.ts';
+import type { Predecessor } from '../../../logic/kv/predecessors.ts';
+import type { Rival } from '../../../logic/wire/node-conditions.ts';
+import { Rivals } from './rivals.ts';
 
 const POLL_MS = 1_000;
 const RIVAL_KEPT_MS = 15_000;

@@ -1,20 +1,20 @@
 /** Replays the decided log, which tells the checks what really happened and in which order. */
 
-import { arrayOfBytes } from '../../../base/codec/byte-string.js';
+import { arrayOfBytes } from '../../../base/codec/byte-string.ts';
 import {
   REPLIES_DATABASE,
   SUBSCRIPTIONS_DATABASE,
-} from '../../../logic/kv/model/format-constants.js';
-import { isCollection } from '../../../logic/kv/redis/model/values.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { bytesOfValue } from '../../../logic/kv/redis/native-keys.js';
+} from '../../../logic/kv/model/format-constants.ts';
+import { isCollection } from '../../../logic/kv/redis/model/values.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { bytesOfValue } from '../../../logic/kv/redis/native-keys.ts';
 import {
   decodeResults,
   nextStepOf,
   resultsAt,
-} from '../../../logic/redis-commands/batch/results.js';
-import { requestIdOf } from '../process/observed-gateway.js';
+} from '../../../logic/redis-commands/batch/results.ts';
+import { requestIdOf } from '../process/observed-gateway.ts';
 
 /** The size of the state under each kind of limit. */
 type Use = Readonly<Record<'quota' | 'memory', number>>;

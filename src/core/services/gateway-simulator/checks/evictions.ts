@@ -1,9 +1,9 @@
 /** A part of invariant 40: a Redis command evicts a key only while the cache is beyond its limit. */
 
-import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import type { GatewayPlan } from '../../../tools/simulator/base/plan.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import type { DecidedLog } from './decided-log.js';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.ts';
+import type { GatewayPlan } from '../../../tools/simulator/base/plan.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import type { DecidedLog } from './decided-log.ts';
 
 /**
  * The leader also counts the unapplied entries before a command as the quota does. The small values of

@@ -7,13 +7,13 @@
  * lost an outcome, or has written the reply while the worker could still have been reading.
  */
 
-import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call } from '../process/connection.js';
-import { isNullReply } from '../process/resp.js';
-import type { DecidedLog, ExecutedEntry } from './decided-log.js';
-import { outcomeOf } from './replies.js';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.ts';
+import { MAX_CLOCK_DRIFT } from '../../../tools/simulator/base/plan.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import { describeCall, type Call } from '../process/connection.ts';
+import { isNullReply } from '../process/resp.ts';
+import type { DecidedLog, ExecutedEntry } from './decided-log.ts';
+import { outcomeOf } from './replies.ts';
 
 export const QUEUES = ['queue1', 'queue2'];
 export const ZSET_QUEUE = 'ranked';

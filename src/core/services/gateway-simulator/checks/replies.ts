@@ -1,12 +1,12 @@
 /** Invariant 54: a gateway answers every command, and only with an error that has a cause. */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import { MAX_CLOCK_DRIFT, type GatewayPlan } from '../../../tools/simulator/base/plan.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { LACKS_MEMORY } from '../../../tools/simulator/invariants/redis.js';
-import { describeCall, type Call, type Connection } from '../process/connection.js';
-import { isErrorReply, isNullReply } from '../process/resp.js';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.ts';
+import { MAX_CLOCK_DRIFT, type GatewayPlan } from '../../../tools/simulator/base/plan.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import { LACKS_MEMORY } from '../../../tools/simulator/invariants/redis.ts';
+import { describeCall, type Call, type Connection } from '../process/connection.ts';
+import { isErrorReply, isNullReply } from '../process/resp.ts';
 
 const NO_QUORUM = /^-(?:EXECABORT .*)?(?:NOREPLICAS|MASTERDOWN) /;
 const FULL_DISK = /^-(?:EXECABORT .*)?MISCONF /;

@@ -7,11 +7,11 @@
  * the SUBSCRIBE arrived, and every owed one that was acknowledged before its UNSUBSCRIBE arrived.
  */
 
-import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call } from '../process/connection.js';
-import type { DecidedLog } from './decided-log.js';
-import { outcomeOf } from './replies.js';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import { describeCall, type Call } from '../process/connection.ts';
+import type { DecidedLog } from './decided-log.ts';
+import { outcomeOf } from './replies.ts';
 
 export const CHANNELS = ['news1', 'news2'];
 /** A counter that publishers increment, so that its value names a state. */

@@ -5,12 +5,12 @@
  * After every entry, the stored balances must be the sum of the transfers that have receipts.
  */
 
-import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call, type Connection } from '../process/connection.js';
-import { isNullReply } from '../process/resp.js';
-import type { DecidedLog } from './decided-log.js';
-import { outcomeOf } from './replies.js';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import { describeCall, type Call, type Connection } from '../process/connection.ts';
+import { isNullReply } from '../process/resp.ts';
+import type { DecidedLog } from './decided-log.ts';
+import { outcomeOf } from './replies.ts';
 
 export const ACCOUNTS = ['account1', 'account2', 'account3'];
 export const RECEIPTS = 'receipts';

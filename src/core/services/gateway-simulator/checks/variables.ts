@@ -5,9 +5,9 @@
  * if a call has left a trace without its write, or if a read has run between a call and its entry.
  */
 
-import type { MarkCounter } from '../../../tools/simulator/base/marks.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import { describeCall, type Call } from '../process/connection.js';
+import type { MarkCounter } from '../../../tools/simulator/base/marks.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import { describeCall, type Call } from '../process/connection.ts';
 
 /**
  * `start` is the value of the key when the variables were new. `loadCount` counts the loads of

@@ -1,14 +1,14 @@
 /** What the simulated Redis clients share: their time, their gateways and the record of their calls. */
 
-import type { Life } from '../../../tools/simulator/base/life.js';
-import type { GatewayPlan } from '../../../tools/simulator/base/plan.js';
-import type { Prng } from '../../../tools/simulator/base/prng.js';
-import type { World } from '../../../tools/simulator/world.js';
-import type { EventLoop } from '../process/event-loop.js';
-import type { GatewayFleet } from '../process/gateway-fleet.js';
-import type { ObservedGateway } from '../process/observed-gateway.js';
-import { Connection, type Call } from '../process/connection.js';
-import type { CommandLine } from '../process/resp.js';
+import type { Life } from '../../../tools/simulator/base/life.ts';
+import type { GatewayPlan } from '../../../tools/simulator/base/plan.ts';
+import type { Prng } from '../../../tools/simulator/base/prng.ts';
+import type { World } from '../../../tools/simulator/world.ts';
+import type { EventLoop } from '../process/event-loop.ts';
+import type { GatewayFleet } from '../process/gateway-fleet.ts';
+import type { ObservedGateway } from '../process/observed-gateway.ts';
+import { Connection, type Call } from '../process/connection.ts';
+import type { CommandLine } from '../process/resp.ts';
 
 const RECONNECT_MS = 20;
 

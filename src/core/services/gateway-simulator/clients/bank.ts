@@ -1,9 +1,9 @@
 /** Clients that move money with transactions and functions, and read all balances. */
 
-import { ACCOUNTS, RECEIPTS, type Transfer, type TransferCheck } from '../checks/transfers.js';
-import type { Application, RedisClient } from './application.js';
-import type { Call } from '../process/connection.js';
-import type { CommandLine } from '../process/resp.js';
+import { ACCOUNTS, RECEIPTS, type Transfer, type TransferCheck } from '../checks/transfers.ts';
+import type { Application, RedisClient } from './application.ts';
+import type { Call } from '../process/connection.ts';
+import type { CommandLine } from '../process/resp.ts';
 
 const LIBRARY = `#!lua name=bank
 redis.register_function('transfer', function(keys, args)

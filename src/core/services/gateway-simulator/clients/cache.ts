@@ -3,14 +3,14 @@
  * Under a quota, the bursts also delete keys, and include the writes of a native client.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { CallbackClient } from '../../../runtime/client/callback-client.js';
-import { Client, type Request } from '../../../runtime/client/client.js';
-import type { CachePlan } from '../../../tools/simulator/base/plan.js';
-import { seededRandom } from '../../../tools/simulator/base/prng.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import type { Application, RedisClient } from './application.js';
-import type { Connection } from '../process/connection.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { CallbackClient } from '../../../runtime/client/callback-client.ts';
+import { Client, type Request } from '../../../runtime/client/client.ts';
+import type { CachePlan } from '../../../tools/simulator/base/plan.ts';
+import { seededRandom } from '../../../tools/simulator/base/prng.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import type { Application, RedisClient } from './application.ts';
+import type { Connection } from '../process/connection.ts';
 
 const NATIVE_CLIENT_ID = 99;
 const CACHE_DB = 1;

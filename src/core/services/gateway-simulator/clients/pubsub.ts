@@ -1,9 +1,9 @@
 /** Publishers, and subscribers that go on at once on another connection, as Celery and Channels do. */
 
-import { CHANNELS, VERSION_KEY, type SubscriptionCheck } from '../checks/subscriptions.js';
-import type { Application, RedisClient } from './application.js';
-import type { Connection } from '../process/connection.js';
-import { isErrorReply } from '../process/resp.js';
+import { CHANNELS, VERSION_KEY, type SubscriptionCheck } from '../checks/subscriptions.ts';
+import type { Application, RedisClient } from './application.ts';
+import type { Connection } from '../process/connection.ts';
+import { isErrorReply } from '../process/resp.ts';
 
 const SHARD_CHANNEL = 'shard';
 

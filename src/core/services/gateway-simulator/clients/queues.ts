@@ -1,9 +1,9 @@
 /** Producers and workers of job queues, and pairs of waiters whose order of service is known. */
 
-import { jobOf, QUEUES, ZSET_QUEUE, type JobCheck } from '../checks/jobs.js';
-import { RedisClient, type Application } from './application.js';
-import type { Call, Connection } from '../process/connection.js';
-import { isErrorReply } from '../process/resp.js';
+import { jobOf, QUEUES, ZSET_QUEUE, type JobCheck } from '../checks/jobs.ts';
+import { RedisClient, type Application } from './application.ts';
+import type { Call, Connection } from '../process/connection.ts';
+import { isErrorReply } from '../process/resp.ts';
 
 export const POLL_MS = 10;
 

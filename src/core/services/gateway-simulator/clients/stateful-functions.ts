@@ -1,9 +1,9 @@
 /** Clients of two libraries that keep variables: a counter, and a cache that its write clears. */
 
-import { MAX_SHARED_READ_BYTES, REDIS_TRIAL_WORK } from '../../../base/limits.js';
-import { VariableCheck } from '../checks/variables.js';
-import type { Call, Connection } from '../process/connection.js';
-import type { Application, RedisClient } from './application.js';
+import { MAX_SHARED_READ_BYTES, REDIS_TRIAL_WORK } from '../../../base/limits.ts';
+import { VariableCheck } from '../checks/variables.ts';
+import type { Call, Connection } from '../process/connection.ts';
+import type { Application, RedisClient } from './application.ts';
 
 /** Lua is charged one unit of work for every 8 bytes, and repeating a string takes almost no time. */
 const BEYOND_TRIAL_BYTES = 8 * REDIS_TRIAL_WORK;

@@ -1,9 +1,9 @@
 /** Groups of workers that wait for overlapping sets of keys, and must be served in order of arrival (G17). */
 
-import { jobOf, type JobCheck } from '../checks/jobs.js';
-import type { Call } from '../process/connection.js';
-import type { Application, RedisClient } from './application.js';
-import { haveComeToRest, isWaiting, POLL_MS } from './queues.js';
+import { jobOf, type JobCheck } from '../checks/jobs.ts';
+import type { Call } from '../process/connection.ts';
+import type { Application, RedisClient } from './application.ts';
+import { haveComeToRest, isWaiting, POLL_MS } from './queues.ts';
 
 export function startWaiterGroups(application: Application, check: JobCheck): void {
   application.repeat('group', async (client) => {

@@ -6,22 +6,22 @@
  * expose a transfer that is repeated but still ends.
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import { LOG_READ_OPTIONS, readLogPages } from '../../../runtime/client/archive-calls.js';
-import { CallbackClient } from '../../../runtime/client/callback-client.js';
-import { Client } from '../../../runtime/client/client.js';
-import type { Life } from '../../../tools/simulator/base/life.js';
-import type { Mark } from '../../../tools/simulator/base/marks.js';
-import type { DistantHostPlan } from '../../../tools/simulator/base/plan.js';
-import { seededRandom, type Prng } from '../../../tools/simulator/base/prng.js';
-import { askForMember } from '../../../tools/simulator/liveness.js';
-import { HostLink } from '../../../tools/simulator/network/host-link.js';
-import type { World } from '../../../tools/simulator/world.js';
-import { Connection } from '../process/connection.js';
-import type { EventLoop } from '../process/event-loop.js';
-import { readyLeaderOf } from '../process/gateway-process.js';
-import { FIRST_CLIENT_ID, ObservedGateway } from '../process/observed-gateway.js';
-import { Overload } from './overload.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { LOG_READ_OPTIONS, readLogPages } from '../../../runtime/client/archive-calls.ts';
+import { CallbackClient } from '../../../runtime/client/callback-client.ts';
+import { Client } from '../../../runtime/client/client.ts';
+import type { Life } from '../../../tools/simulator/base/life.ts';
+import type { Mark } from '../../../tools/simulator/base/marks.ts';
+import type { DistantHostPlan } from '../../../tools/simulator/base/plan.ts';
+import { seededRandom, type Prng } from '../../../tools/simulator/base/prng.ts';
+import { askForMember } from '../../../tools/simulator/liveness.ts';
+import { HostLink } from '../../../tools/simulator/network/host-link.ts';
+import type { World } from '../../../tools/simulator/world.ts';
+import { Connection } from '../process/connection.ts';
+import type { EventLoop } from '../process/event-loop.ts';
+import { readyLeaderOf } from '../process/gateway-process.ts';
+import { FIRST_CLIENT_ID, ObservedGateway } from '../process/observed-gateway.ts';
+import { Overload } from './overload.ts';
 
 const MAX_BYTES_FACTOR = 1.5;
 const MAX_TIME_FACTOR = 3;

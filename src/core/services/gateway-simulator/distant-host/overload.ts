@@ -3,11 +3,11 @@
  * alone need more than the link, so they must not keep the overload alive after the burst (G98).
  */
 
-import type { Life } from '../../../tools/simulator/base/life.js';
-import type { Prng } from '../../../tools/simulator/base/prng.js';
-import { Connection, type Call } from '../process/connection.js';
-import type { EventLoop } from '../process/event-loop.js';
-import type { ObservedGateway } from '../process/observed-gateway.js';
+import type { Life } from '../../../tools/simulator/base/life.ts';
+import type { Prng } from '../../../tools/simulator/base/prng.ts';
+import { Connection, type Call } from '../process/connection.ts';
+import type { EventLoop } from '../process/event-loop.ts';
+import type { ObservedGateway } from '../process/observed-gateway.ts';
 
 /** Each load is a multiple of what the link can carry. */
 const STEADY_LOAD = 0.5;

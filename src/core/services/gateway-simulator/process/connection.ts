@@ -5,11 +5,11 @@
 
 import { Duplex } from 'node:stream';
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.js';
-import type { EventLoop } from './event-loop.js';
-import type { ObservedGateway } from './observed-gateway.js';
-import { argumentsOf, encodeArguments, ReplyParser, type CommandLine } from './resp.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { InvariantViolation } from '../../../tools/simulator/invariants/invariant-violation.ts';
+import type { EventLoop } from './event-loop.ts';
+import type { ObservedGateway } from './observed-gateway.ts';
+import { argumentsOf, encodeArguments, ReplyParser, type CommandLine } from './resp.ts';
 
 /** One command. A time is Infinity while its event has not happened. */
 export interface Call {

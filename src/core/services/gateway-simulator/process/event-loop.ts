@@ -8,8 +8,8 @@
 
 import { setImmediate } from 'node:timers/promises';
 
-import { Life } from '../../../tools/simulator/base/life.js';
-import type { World } from '../../../tools/simulator/world.js';
+import { Life } from '../../../tools/simulator/base/life.ts';
+import type { World } from '../../../tools/simulator/world.ts';
 
 /** The distance between two moments within one microsecond. */
 const STEP_US = 2 ** -20;

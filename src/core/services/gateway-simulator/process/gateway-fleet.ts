@@ -1,11 +1,11 @@
 /** The gateways of a run, and their faults: kills, shutdowns and pauses. */
 
-import type { Life } from '../../../tools/simulator/base/life.js';
-import type { Mark } from '../../../tools/simulator/base/marks.js';
-import type { GatewayPlan } from '../../../tools/simulator/base/plan.js';
-import type { Prng } from '../../../tools/simulator/base/prng.js';
-import type { EventLoop } from './event-loop.js';
-import { ObservedGateway } from './observed-gateway.js';
+import type { Life } from '../../../tools/simulator/base/life.ts';
+import type { Mark } from '../../../tools/simulator/base/marks.ts';
+import type { GatewayPlan } from '../../../tools/simulator/base/plan.ts';
+import type { Prng } from '../../../tools/simulator/base/prng.ts';
+import type { EventLoop } from './event-loop.ts';
+import { ObservedGateway } from './observed-gateway.ts';
 
 const MEAN_DOWN_MS = 100;
 const MEAN_PAUSE_MS = 400;

@@ -1,19 +1,19 @@
 /** The real gateway and the real client as one simulated process, whose traffic the simulator sees. */
 
-import { CallbackClient } from '../../../runtime/client/callback-client.js';
-import { Client, type Request, type Sender } from '../../../runtime/client/client.js';
-import type { Connector } from '../../../runtime/client/dispatch/connector.js';
-import { ConfirmedReads } from '../../../runtime/client/reads/confirmed-reads.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import type { ClientRequestBody } from '../../../logic/wire/client-messages.js';
-import type { Life } from '../../../tools/simulator/base/life.js';
-import { seededRandom, type Prng } from '../../../tools/simulator/base/prng.js';
-import type { World } from '../../../tools/simulator/world.js';
-import { Gateway, type GatewayOptions } from '../../redis-gateway/gateway/gateway.js';
+import { CallbackClient } from '../../../runtime/client/callback-client.ts';
+import { Client, type Request, type Sender } from '../../../runtime/client/client.ts';
+import type { Connector } from '../../../runtime/client/dispatch/connector.ts';
+import { ConfirmedReads } from '../../../runtime/client/reads/confirmed-reads.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { ClientRequestBody } from '../../../logic/wire/client-messages.ts';
+import type { Life } from '../../../tools/simulator/base/life.ts';
+import { seededRandom, type Prng } from '../../../tools/simulator/base/prng.ts';
+import type { World } from '../../../tools/simulator/world.ts';
+import { Gateway, type GatewayOptions } from '../../redis-gateway/gateway/gateway.ts';
 import {
   DEFAULT_MEMORY_LIMITS,
   type MemoryLimits,
-} from '../../redis-gateway/model/memory-limits.js';
+} from '../../redis-gateway/model/memory-limits.ts';
 
 export interface GatewayProcessOptions {
   /** The number of the process among the clients of the cluster. */

@@ -1,6 +1,6 @@
 /** The client's side of the Redis protocol. It shares no code with the gateway's side. */
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
 
 /** A string is split at its spaces. */
 export type CommandLine = string | Arguments;

@@ -1,4 +1,4 @@
-import type { Operation } from '../../../logic/kv/operations/index.js';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
 
 /** Records when a gateway first sent each write to a node. */
 export class SentWrites {

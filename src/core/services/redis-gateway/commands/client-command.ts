@@ -3,34 +3,34 @@
  * shows the user's named connections to other gateways.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { integerOf } from '../../../logic/redis-commands/model/arguments.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { integerOf } from '../../../logic/redis-commands/model/arguments.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
 import {
   asCString,
   CommandError,
   syntaxError,
-} from '../../../logic/redis-commands/model/errors.js';
+} from '../../../logic/redis-commands/model/errors.ts';
 import {
   errorReply,
   OK,
   type ErrorReply,
   type Reply,
-} from '../../../logic/redis-commands/model/reply.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_REDIS_NAME_BYTES } from '../../../base/limits.js';
-import { Encoded, NO_REPLY, type Answer } from '../model/connection.js';
-import { encodeError, encodeReply } from '../model/encode-reply.js';
-import { copyOf } from '../model/units.js';
-import { infoLineOf, listLineOf } from './client-line.js';
+} from '../../../logic/redis-commands/model/reply.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS, MAX_REDIS_NAME_BYTES } from '../../../base/limits.ts';
+import { Encoded, NO_REPLY, type Answer } from '../model/connection.ts';
+import { encodeError, encodeReply } from '../model/encode-reply.ts';
+import { copyOf } from '../model/units.ts';
+import { infoLineOf, listLineOf } from './client-line.ts';
 import {
   userNameOf,
   visibleClients,
   type ClientState,
   type GatewayCommand,
   type ListedClient,
-} from './client-state.js';
-import { withSubcommands } from './subcommands.js';
-import { describeTracking, redirectOf, setCaching, setTracking } from './tracking-commands.js';
+} from './client-state.ts';
+import { withSubcommands } from './subcommands.ts';
+import { describeTracking, redirectOf, setCaching, setTracking } from './tracking-commands.ts';
 
 /** A line of CLIENT LIST without the names that the client has chosen. */
 const LINE_BYTES = 320;

@@ -1,7 +1,7 @@
 /** The line that describes a connection in CLIENT LIST and CLIENT INFO. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { userNameOf, type ClientState } from './client-state.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { userNameOf, type ClientState } from './client-state.ts';
 
 function flagsOf(client: ClientState): string {
   const flags = [

@@ -1,7 +1,7 @@
 /** What a client chooses for its connection with HELLO, SELECT and CLIENT. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ProtocolVersion } from '../../../logic/redis-commands/model/reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { ProtocolVersion } from '../../../logic/redis-commands/model/reply.ts';
 
 /** CLIENT REPLY SKIP sets `skipNext`, which becomes `skip` after that command, and then `on`. */
 type ReplyMode = 'on' | 'off' | 'skipNext' | 'skip';

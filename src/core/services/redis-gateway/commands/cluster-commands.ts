@@ -6,15 +6,15 @@
  * every command, so a client with an old view is never redirected, and reads nothing stale.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { REDIS_CLUSTER_SLOTS, slotOf } from '../../../logic/redis-commands/model/cluster-slots.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import { runIdOf } from '../events/sentinel-events.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
-import { withSubcommands } from './subcommands.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { REDIS_CLUSTER_SLOTS, slotOf } from '../../../logic/redis-commands/model/cluster-slots.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { runIdOf } from '../events/sentinel-events.ts';
+import type { ClientState, GatewayCommand } from './client-state.ts';
+import { withSubcommands } from './subcommands.ts';
 
 interface ShardNode extends TcpEndpoint {
   readonly id: string;

@@ -1,20 +1,20 @@
 /** COMMAND, which describes the command table to clients and proxies. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { optionOf } from '../../../logic/redis-commands/model/arguments.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError, syntaxError } from '../../../logic/redis-commands/model/errors.js';
-import { Glob } from '../../../logic/redis-commands/model/glob.js';
-import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../../base/limits.js';
-import { describe, replyOf, statusSet, type Description } from '../description/description.js';
-import { keyFlagsOf, keysOf, type KeyFlags } from '../description/key-specs.js';
-import { Encoded, type Answer } from '../model/connection.js';
-import { encodeReply } from '../model/encode-reply.js';
-import { MatchMeter } from '../model/match-meter.js';
-import { memoryAdvice } from '../model/memory-limits.js';
-import type { ClientState, GatewayCommand, GatewayState } from './client-state.js';
-import { withSubcommands } from './subcommands.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { optionOf } from '../../../logic/redis-commands/model/arguments.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError, syntaxError } from '../../../logic/redis-commands/model/errors.ts';
+import { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { MAX_GATEWAY_REPLY_BYTES, MAX_REDIS_REPLY_BYTES } from '../../../base/limits.ts';
+import { describe, replyOf, statusSet, type Description } from '../description/description.ts';
+import { keyFlagsOf, keysOf, type KeyFlags } from '../description/key-specs.ts';
+import { Encoded, type Answer } from '../model/connection.ts';
+import { encodeReply } from '../model/encode-reply.ts';
+import { MatchMeter } from '../model/match-meter.ts';
+import { memoryAdvice } from '../model/memory-limits.ts';
+import type { ClientState, GatewayCommand, GatewayState } from './client-state.ts';
+import { withSubcommands } from './subcommands.ts';
 
 const DESCRIPTIONS = new WeakMap<object, ReadonlyMap<string, Description>>();
 

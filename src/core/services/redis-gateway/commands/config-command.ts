@@ -1,22 +1,22 @@
 /** CONFIG, which reports the Redis settings that come closest to what omnikv does. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { asCString, wrongArity } from '../../../logic/redis-commands/model/errors.js';
-import { Glob } from '../../../logic/redis-commands/model/glob.js';
-import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { asCString, wrongArity } from '../../../logic/redis-commands/model/errors.ts';
+import { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
 import {
   findStoredSetting,
   STORED_SETTINGS,
-} from '../../../logic/redis-commands/model/stored-settings.js';
-import { MatchMeter } from '../model/match-meter.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
-import { resetCounters } from './counters.js';
-import { readFigures } from './figures.js';
-import { withoutUnit } from './tuning-settings.js';
-import { getStored, setStored } from './stored-settings.js';
-import { withSubcommands } from './subcommands.js';
+} from '../../../logic/redis-commands/model/stored-settings.ts';
+import { MatchMeter } from '../model/match-meter.ts';
+import type { ClientState, GatewayCommand } from './client-state.ts';
+import { resetCounters } from './counters.ts';
+import { readFigures } from './figures.ts';
+import { withoutUnit } from './tuning-settings.ts';
+import { getStored, setStored } from './stored-settings.ts';
+import { withSubcommands } from './subcommands.ts';
 
 /** Each pattern is compiled and matched on the event loop, which all clients share. */
 const MAX_PATTERNS = 64;

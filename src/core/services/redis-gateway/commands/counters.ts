@@ -1,11 +1,11 @@
 /** The counters of INFO that the leader keeps, because it executes the commands of all gateways. */
 
-import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
-import { commandUnit } from '../model/units.js';
-import { briefly, optionalValue } from '../requests/optional.js';
-import type { ClientState } from './client-state.js';
+import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.ts';
+import { commandUnit } from '../model/units.ts';
+import { briefly, optionalValue } from '../requests/optional.ts';
+import type { ClientState } from './client-state.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
 

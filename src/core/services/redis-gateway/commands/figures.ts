@@ -1,14 +1,14 @@
 /** Reads the leader's figures for INFO and CONFIG, which must also answer while there is no leader. */
 
-import { DecodeFailure } from '../../../base/codec/decode-failure.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import { encodeBatch } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
-import type { EvictionPolicy } from '../../../logic/kv/model/eviction.js';
-import { commandUnit } from '../model/units.js';
-import type { ClientState, GatewayState } from './client-state.js';
+import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import { encodeBatch } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.ts';
+import type { EvictionPolicy } from '../../../logic/kv/model/eviction.ts';
+import { commandUnit } from '../model/units.ts';
+import type { ClientState, GatewayState } from './client-state.ts';
 
 /** A figure is missing if the leader does not answer in time, or the user may not see it. */
 export interface Figures {

@@ -3,13 +3,13 @@
  * of a Redis client. The leader also logs what it executes, which includes the calls of scripts.
  */
 
-import { LOCAL, type Actor } from '../../../base/audit.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { DONE, type AuditLog, type AuditOutcome } from '../../../io/platform/audit-log.js';
-import { MAX_USERS } from '../../../logic/kv/model/format-constants.js';
-import type { Arguments, CommandSignature } from '../../../logic/redis-commands/model/command.js';
-import { auditedActionOf } from '../../../logic/redis-commands/model/signature.js';
-import { isError } from '../model/encode-reply.js';
+import { LOCAL, type Actor } from '../../../base/audit.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { DONE, type AuditLog, type AuditOutcome } from '../../../io/platform/audit-log.ts';
+import { MAX_USERS } from '../../../logic/kv/model/format-constants.ts';
+import type { Arguments, CommandSignature } from '../../../logic/redis-commands/model/command.ts';
+import { auditedActionOf } from '../../../logic/redis-commands/model/signature.ts';
+import { isError } from '../model/encode-reply.ts';
 
 interface AuditedClient {
   readonly host: ByteString;

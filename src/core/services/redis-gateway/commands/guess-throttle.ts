@@ -4,8 +4,8 @@
  * is locked out, because a real client can share its address with one that guesses.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ClusterPorts } from '../requests/cluster.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { ClusterPorts } from '../requests/cluster.ts';
 
 export const FREE_FAILURES = 5;
 const FIRST_DELAY_MS = 50;

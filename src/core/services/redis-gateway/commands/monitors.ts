@@ -1,12 +1,12 @@
 /** MONITOR, which shows the commands that arrive at this gateway. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { epochMs } from '../../../io/platform/node/real-time.js';
-import type { Scheduler } from '../../../io/platform/ports/index.js';
-import type { Caller, Shown } from '../model/connection.js';
-import { OK_BYTES } from '../model/encode-reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import { epochMs } from '../../../io/platform/node/real-time.ts';
+import type { Scheduler } from '../../../io/platform/ports/index.ts';
+import type { Caller, Shown } from '../model/connection.ts';
+import { OK_BYTES } from '../model/encode-reply.ts';
 
 export interface Monitor {
   readonly user: number;

@@ -5,17 +5,17 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { MAX_NAMED_CLIENT_BYTES } from '../../../logic/redis-commands/commands/named-clients.js';
-import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.js';
-import type { Timer } from '../../../io/platform/ports/index.js';
-import { commandUnit, GATEWAY } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
-import type { ClusterPorts } from '../requests/cluster.js';
-import { briefly, optionalValue } from '../requests/optional.js';
-import { completeLine, steadyLineOf } from './client-line.js';
-import type { ClientState, ListedClient } from './client-state.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { MAX_NAMED_CLIENT_BYTES } from '../../../logic/redis-commands/commands/named-clients.ts';
+import { REDIS_BATCH_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.ts';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import { commandUnit, GATEWAY } from '../model/units.ts';
+import type { Batcher } from '../requests/batcher.ts';
+import type { ClusterPorts } from '../requests/cluster.ts';
+import { briefly, optionalValue } from '../requests/optional.ts';
+import { completeLine, steadyLineOf } from './client-line.ts';
+import type { ClientState, ListedClient } from './client-state.ts';
 
 interface Entry {
   readonly user: number;

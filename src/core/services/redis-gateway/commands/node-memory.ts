@@ -3,10 +3,10 @@
  * host, and the gateway's own process holds none of the data.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
-import type { GatewayState } from './client-state.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { residentBytes } from '../../../io/platform/node/resident-bytes.ts';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
+import type { GatewayState } from './client-state.ts';
 
 /** Clients send INFO when they connect, and a status costs a node more than a read does. */
 const MAX_AGE_MS = 1_000;

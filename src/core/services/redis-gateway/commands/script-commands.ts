@@ -1,11 +1,11 @@
 /** SCRIPT, which manages the scripts that the gateways share. */
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import { checkScript } from '../../../logic/redis-commands/scripting/script.js';
-import { sha1Of } from '../pipeline/script-bodies.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
-import { unsupported, withSubcommands } from './subcommands.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { checkScript } from '../../../logic/redis-commands/scripting/script.ts';
+import { sha1Of } from '../pipeline/script-bodies.ts';
+import type { ClientState, GatewayCommand } from './client-state.ts';
+import { unsupported, withSubcommands } from './subcommands.ts';
 
 function load([, , body = '']: Arguments, { gateway, user }: ClientState): Reply | Promise<Reply> {
   const sha1 = sha1Of(body);

@@ -1,15 +1,15 @@
 /** The subcommands of SENTINEL with which clients find a gateway. */
 
-import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { Glob } from '../../../logic/redis-commands/model/glob.js';
-import { NULL_ARRAY, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import { REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.js';
-import { runIdOf, type GatewayGroup } from '../events/sentinel-events.js';
-import { MatchMeter } from '../model/match-meter.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
-import { withSubcommands } from './subcommands.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import { NULL_ARRAY, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.ts';
+import { runIdOf, type GatewayGroup } from '../events/sentinel-events.ts';
+import { MatchMeter } from '../model/match-meter.ts';
+import type { ClientState, GatewayCommand } from './client-state.ts';
+import { withSubcommands } from './subcommands.ts';
 
 function describe(endpoint: TcpEndpoint, more: Readonly<Record<string, string | number>>): Reply {
   const fields = {

@@ -1,24 +1,24 @@
 /** Reads and writes the settings of CONFIG that the cluster stores. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { EvictionPolicy } from '../../../logic/kv/model/eviction.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import type { HiddenCommand, Words } from '../../../logic/redis-commands/batch/hidden-command.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { EvictionPolicy } from '../../../logic/kv/model/eviction.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import type { HiddenCommand, Words } from '../../../logic/redis-commands/batch/hidden-command.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
 import {
   formatEventFlags,
   parseEventFlags,
-} from '../../../logic/redis-commands/model/notifications.js';
+} from '../../../logic/redis-commands/model/notifications.ts';
 import {
   STORED_SETTINGS,
   type StoredSetting,
-} from '../../../logic/redis-commands/model/stored-settings.js';
-import { commandUnit } from '../model/units.js';
-import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
-import type { ClientState } from './client-state.js';
-import { policyOf, readFigures } from './figures.js';
+} from '../../../logic/redis-commands/model/stored-settings.ts';
+import { commandUnit } from '../model/units.ts';
+import { isUnknownOutcome, replyOfFailure } from '../requests/failures.ts';
+import type { ClientState } from './client-state.ts';
+import { policyOf, readFigures } from './figures.ts';
 
 const { eventFlags, policies, slowerThanMs } = STORED_SETTINGS;
 

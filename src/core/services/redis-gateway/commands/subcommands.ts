@@ -1,6 +1,6 @@
-import type { Hint } from '../../../logic/redis-commands/model/command.js';
-import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import type { GatewayCommand } from './client-state.js';
+import type { Hint } from '../../../logic/redis-commands/model/command.ts';
+import { errorReply, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import type { GatewayCommand } from './client-state.ts';
 
 interface Subcommand {
   /** Counts the command's name and the subcommand's name, too. */

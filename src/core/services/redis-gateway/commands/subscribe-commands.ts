@@ -1,27 +1,27 @@
 /** SUBSCRIBE, UNSUBSCRIBE and their variants, which answer with one push message for each name. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
 import {
   MAX_CHANNEL_BYTES,
   type TopicKind,
-} from '../../../logic/redis-commands/commands/pubsub.js';
+} from '../../../logic/redis-commands/commands/pubsub.ts';
 import {
   isSentinelChannel,
   isSentinelPattern,
-} from '../../../logic/redis-commands/commands/sentinel-channels.js';
-import { ALL_KEYS, NO_KEYS, type Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
+} from '../../../logic/redis-commands/commands/sentinel-channels.ts';
+import { ALL_KEYS, NO_KEYS, type Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
 import {
   isFilteredTopic,
   mayGetNotifications,
-} from '../../../logic/redis-commands/model/notification-channels.js';
-import { NO_REPLY, type Answer } from '../model/connection.js';
-import { commandUnit } from '../model/units.js';
-import { INVALIDATION_CHANNEL } from '../tracking/tracker.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
-import { coversAll, type Prefixes } from '../../../logic/kv/model/prefixes.js';
+} from '../../../logic/redis-commands/model/notification-channels.ts';
+import { NO_REPLY, type Answer } from '../model/connection.ts';
+import { commandUnit } from '../model/units.ts';
+import { INVALIDATION_CHANNEL } from '../tracking/tracker.ts';
+import type { ClientState, GatewayCommand } from './client-state.ts';
+import { coversAll, type Prefixes } from '../../../logic/kv/model/prefixes.ts';
 
 /** Each is matched with all of Sentinel's channels, and no Sentinel client sends more in one command. */
 const MAX_SENTINEL_PATTERNS = 16;

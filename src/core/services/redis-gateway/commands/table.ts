@@ -1,16 +1,16 @@
 /** The commands that the gateway executes itself. */
 
-import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.js';
-import { CLIENT_COMMAND } from './client-command.js';
-import type { GatewayCommand } from './client-state.js';
-import { CLUSTER_MODE_COMMANDS, DISABLED_CLUSTER_COMMAND } from './cluster-commands.js';
-import { COMMAND_COMMAND } from './command-command.js';
-import { CONFIG_COMMAND } from './config-command.js';
-import { CONNECTION_COMMANDS } from './connection-commands.js';
-import { SCRIPT_CACHE_COMMANDS } from './script-commands.js';
-import { SENTINEL_COMMAND } from './sentinel-command.js';
-import { SERVER_COMMANDS, UNSUPPORTED_COMMANDS } from './server-commands.js';
-import { SUBSCRIBE_COMMANDS } from './subscribe-commands.js';
+import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.ts';
+import { CLIENT_COMMAND } from './client-command.ts';
+import type { GatewayCommand } from './client-state.ts';
+import { CLUSTER_MODE_COMMANDS, DISABLED_CLUSTER_COMMAND } from './cluster-commands.ts';
+import { COMMAND_COMMAND } from './command-command.ts';
+import { CONFIG_COMMAND } from './config-command.ts';
+import { CONNECTION_COMMANDS } from './connection-commands.ts';
+import { SCRIPT_CACHE_COMMANDS } from './script-commands.ts';
+import { SENTINEL_COMMAND } from './sentinel-command.ts';
+import { SERVER_COMMANDS, UNSUPPORTED_COMMANDS } from './server-commands.ts';
+import { SUBSCRIBE_COMMANDS } from './subscribe-commands.ts';
 
 export function gatewayCommands(isClusterMode: boolean): readonly Grouped<GatewayCommand>[] {
   return [

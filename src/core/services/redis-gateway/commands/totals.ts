@@ -1,7 +1,7 @@
 /** The counters of one gateway that INFO reports and CONFIG RESETSTAT clears. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { copyOf } from '../model/units.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { copyOf } from '../model/units.ts';
 
 /** Scripts can invent error codes, so only this many are counted apart. */
 const MAX_ERROR_CODES = 128;

@@ -1,13 +1,13 @@
 /** The subcommands of CLIENT for client-side caching. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../../base/limits.js';
-import { checkCaching, mayRedirect, Tracker, type TrackingMode } from '../tracking/tracker.js';
-import type { ClientState } from './client-state.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { asCString, CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import { OK, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { MAX_REDIS_NAME_BYTES, MAX_REDIS_TRACKED_PREFIXES } from '../../../base/limits.ts';
+import { checkCaching, mayRedirect, Tracker, type TrackingMode } from '../tracking/tracker.ts';
+import type { ClientState } from './client-state.ts';
 
 interface TrackingRequest {
   readonly isOn: boolean;

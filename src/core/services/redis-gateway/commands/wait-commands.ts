@@ -3,13 +3,13 @@
  * there is nothing to wait for. Both report that quorum without the leader as the replicas.
  */
 
-import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.js';
-import { countOf } from '../../../logic/redis-commands/model/arguments.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import type { Reply } from '../../../logic/redis-commands/model/reply.js';
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
-import type { ClientState, GatewayCommand } from './client-state.js';
+import { ArgumentCursor } from '../../../logic/redis-commands/model/argument-cursor.ts';
+import { countOf } from '../../../logic/redis-commands/model/arguments.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import type { Reply } from '../../../logic/redis-commands/model/reply.ts';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
+import type { ClientState, GatewayCommand } from './client-state.ts';
 
 export const WAIT_COMMANDS: readonly GatewayCommand[] = [
   { kind: 'connection', name: 'wait', arity: 3, hints: ['@connection'], run: wait },

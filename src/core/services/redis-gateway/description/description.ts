@@ -1,14 +1,14 @@
 /** Derives what COMMAND says about a command and its subcommands from their row in the table. */
 
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
 import {
   COMMAND_GROUPS,
   type Grouped,
-} from '../../../logic/redis-commands/model/command-groups.js';
-import { NO_KEYS, type Hint } from '../../../logic/redis-commands/model/command.js';
-import { mapOf, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import type { Command } from '../pipeline/command-table.js';
-import { keySpecsOf, type KeyLayout, type KeySpec, type Search } from './key-specs.js';
+} from '../../../logic/redis-commands/model/command-groups.ts';
+import { NO_KEYS, type Hint } from '../../../logic/redis-commands/model/command.ts';
+import { mapOf, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import type { Command } from '../pipeline/command-table.ts';
+import { keySpecsOf, type KeyLayout, type KeySpec, type Search } from './key-specs.ts';
 
 export interface Description extends KeyLayout {
   readonly arity: number;

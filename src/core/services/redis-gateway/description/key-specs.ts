@@ -1,12 +1,12 @@
 /** Where the keys of a command are, as key specifications for clients and for given arguments. */
 
-import { optionOf, parseSmallInteger } from '../../../logic/redis-commands/model/arguments.js';
+import { optionOf, parseSmallInteger } from '../../../logic/redis-commands/model/arguments.ts';
 import type {
   Arguments,
   Hint,
   KeyPositions,
   MovableKeys,
-} from '../../../logic/redis-commands/model/command.js';
+} from '../../../logic/redis-commands/model/command.ts';
 
 export type KeyFlags = readonly string[];
 

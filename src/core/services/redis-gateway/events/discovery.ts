@@ -14,21 +14,21 @@
  * announce themselves from the start, since a cluster client asks first and waits only briefly.
  */
 
-import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.js';
-import type { Timer } from '../../../io/platform/ports/index.js';
-import { commandUnit, GATEWAY, transactionUnit } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
-import type { ClusterPorts } from '../requests/cluster.js';
-import { isUnavailable } from '../requests/failures.js';
-import type { Quorum } from '../requests/quorum.js';
-import { KnownGateways, type Listing } from './known-gateways.js';
-import { eventsBetween, type GatewayGroup } from './sentinel-events.js';
+import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { REDIS_ANNOUNCE_MS, REDIS_ANNOUNCEMENT_TTL_MS } from '../../../base/limits.ts';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import { commandUnit, GATEWAY, transactionUnit } from '../model/units.ts';
+import type { Batcher } from '../requests/batcher.ts';
+import type { ClusterPorts } from '../requests/cluster.ts';
+import { isUnavailable } from '../requests/failures.ts';
+import type { Quorum } from '../requests/quorum.ts';
+import { KnownGateways, type Listing } from './known-gateways.ts';
+import { eventsBetween, type GatewayGroup } from './sentinel-events.ts';
 
 export interface DiscoveryOptions extends Pick<ClusterPorts, 'clock' | 'scheduler'> {
   readonly batcher: Batcher;

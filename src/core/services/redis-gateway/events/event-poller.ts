@@ -1,11 +1,11 @@
 /** Follows one kind of the log's events with long polls, each event once and in order. */
 
-import { persistentPoll } from '../../../runtime/client/coordination/persistent.js';
-import { Cancellation } from '../../../runtime/client/dispatch/cancellation.js';
-import { decodeEvents, type RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import type { Timer } from '../../../io/platform/ports/index.js';
-import type { Cluster } from '../requests/cluster.js';
-import { isUnavailable } from '../requests/failures.js';
+import { persistentPoll } from '../../../runtime/client/coordination/persistent.ts';
+import { Cancellation } from '../../../runtime/client/dispatch/cancellation.ts';
+import { decodeEvents, type RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import type { Cluster } from '../requests/cluster.ts';
+import { isUnavailable } from '../requests/failures.ts';
 
 export interface FeedReader {
   /** Receives the events of one response. The feed is idle until `poll` is called again. */

@@ -4,8 +4,8 @@
  * subscription. The client's other messages queue behind it, so that they keep the order of the log.
  */
 
-import type { Push } from '../model/push.js';
-import type { Delivery, Subscriber, Topic } from './topic.js';
+import type { Push } from '../model/push.ts';
+import type { Delivery, Subscriber, Topic } from './topic.ts';
 
 interface Held {
   readonly push: Push;

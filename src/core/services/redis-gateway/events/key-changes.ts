@@ -4,11 +4,11 @@
  * or an invalidation could be lost (G17, G35).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { UNLISTED_CHANGES, type RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import type { Cluster } from '../requests/cluster.js';
-import { EventPoller } from './event-poller.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { UNLISTED_CHANGES, type RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import type { Cluster } from '../requests/cluster.ts';
+import { EventPoller } from './event-poller.ts';
 
 export interface KeyChange {
   readonly db: number;

@@ -6,10 +6,10 @@
  * gateway that restarts still knows a peer that died before.
  */
 
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { commandUnit, GATEWAY, transactionUnit } from '../model/units.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { commandUnit, GATEWAY, transactionUnit } from '../model/units.ts';
 
 /** The addresses that the unit's last command has listed, or why there are none. */
 export type Listing = readonly string[] | 'rejected' | 'unavailable';

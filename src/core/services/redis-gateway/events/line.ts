@@ -1,7 +1,7 @@
 /** A line is the queue of the blocked commands that want the same thing from the same key. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Waiter } from './waiter.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Waiter } from './waiter.ts';
 
 /** One attempt takes a new element, and the other finds that there are no more. */
 export const FIRST_WAVE = 2;

@@ -5,11 +5,11 @@
  * user's own allowance, which refills with time, so one user's patterns never fail another's.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Glob } from '../../../logic/redis-commands/model/glob.js';
-import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import { freeWorkFor } from '../model/match-meter.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import { freeWorkFor } from '../model/match-meter.ts';
 
 /** What visiting a pattern costs, even if its first byte differs. */
 const VISIT_WORK = 4;

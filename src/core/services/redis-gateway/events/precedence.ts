@@ -6,13 +6,13 @@
  * and waits only for the commands that had arrived before it.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { Glob } from '../../../logic/redis-commands/model/glob.js';
-import { keysOf } from '../description/key-specs.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import { keysOf } from '../description/key-specs.ts';
 
 /** A pattern concerns every channel that shares this many bytes of its literal beginning. */
 const PATTERN_PREFIX_BYTES = 16;

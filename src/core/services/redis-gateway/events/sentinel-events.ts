@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
-import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.js';
+import { formatEndpoint, type TcpEndpoint } from '../../../base/endpoint.ts';
 
 export interface GatewayGroup {
   readonly master: TcpEndpoint;

@@ -5,21 +5,21 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   REDIS_BATCH_BYTES,
   REDIS_SUBSCRIBERS_TTL_MS,
-} from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
-import { commandUnit, GATEWAY } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
-import type { Cluster } from '../requests/cluster.js';
-import { isUnavailable } from '../requests/failures.js';
+} from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import { commandUnit, GATEWAY } from '../model/units.ts';
+import type { Batcher } from '../requests/batcher.ts';
+import type { Cluster } from '../requests/cluster.ts';
+import { isUnavailable } from '../requests/failures.ts';
 
 /** A record of this age may expire before a request that starts now has ended. */
 const STALE_MS = REDIS_SUBSCRIBERS_TTL_MS - DEFAULT_COMMAND_TIMEOUT_MS - 1_000;

@@ -8,34 +8,34 @@
  * entry is not known yet.
  */
 
-import { AssertionError, assertRule } from '../../../base/assert.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import type { Notification, RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import { shardChannelOf, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import type { Glob } from '../../../logic/redis-commands/model/glob.js';
+import { AssertionError, assertRule } from '../../../base/assert.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { Notification, RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
+import { shardChannelOf, type TopicKind } from '../../../logic/redis-commands/commands/pubsub.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import type { Glob } from '../../../logic/redis-commands/model/glob.ts';
 import {
   keyeventChannel,
   keyspaceChannel,
-} from '../../../logic/redis-commands/model/notification-channels.js';
-import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { copyOf } from '../model/units.js';
-import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.js';
-import { Push } from '../model/push.js';
-import { RESUBMIT_MS, type Batcher } from '../requests/batcher.js';
-import type { Cluster } from '../requests/cluster.js';
-import type { LogMarks } from '../requests/log-marks.js';
-import { EventPoller } from './event-poller.js';
-import { HeldMessages } from './held-messages.js';
-import { PatternBudgets } from './pattern-budgets.js';
-import { subjectsOfTopics, type Precedence } from './precedence.js';
-import { SubscriberCounts } from './subscriber-counts.js';
-import { Topic, type Delivery, type Subscriber } from './topic.js';
-import { mayUse, mayWatch, type Users } from './users.js';
-import { ALL_NAMES, covers } from '../../../logic/kv/model/prefixes.js';
+} from '../../../logic/redis-commands/model/notification-channels.ts';
+import { MAX_REDIS_SUBSCRIPTION_BYTES, REDIS_SUBSCRIBERS_TTL_MS } from '../../../base/limits.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import { copyOf } from '../model/units.ts';
+import { memoryAdvice, type MemoryLimits } from '../model/memory-limits.ts';
+import { Push } from '../model/push.ts';
+import { RESUBMIT_MS, type Batcher } from '../requests/batcher.ts';
+import type { Cluster } from '../requests/cluster.ts';
+import type { LogMarks } from '../requests/log-marks.ts';
+import { EventPoller } from './event-poller.ts';
+import { HeldMessages } from './held-messages.ts';
+import { PatternBudgets } from './pattern-budgets.ts';
+import { subjectsOfTopics, type Precedence } from './precedence.ts';
+import { SubscriberCounts } from './subscriber-counts.ts';
+import { Topic, type Delivery, type Subscriber } from './topic.ts';
+import { mayUse, mayWatch, type Users } from './users.ts';
+import { ALL_NAMES, covers } from '../../../logic/kv/model/prefixes.ts';
 
 /** A SUBSCRIBE or a variant of it that has arrived, and has no answer yet. */
 export interface Join {

@@ -1,11 +1,11 @@
 /** A channel, pattern or sharded channel, and the clients of this gateway that want its messages. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.js';
-import { Glob } from '../../../logic/redis-commands/model/glob.js';
-import { mayGetNotifications } from '../../../logic/redis-commands/model/notification-channels.js';
-import type { Push } from '../model/push.js';
-import type { ConnectedUser } from './users.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { TopicKind } from '../../../logic/redis-commands/commands/pubsub.ts';
+import { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import { mayGetNotifications } from '../../../logic/redis-commands/model/notification-channels.ts';
+import type { Push } from '../model/push.ts';
+import type { ConnectedUser } from './users.ts';
 
 export interface Subscriber {
   /** The serial number of the client's user. */

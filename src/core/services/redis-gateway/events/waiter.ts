@@ -1,16 +1,16 @@
 /** One blocked command, which is tried again until it has a reply, times out or is cancelled. */
 
-import { assertRule } from '../../../base/assert.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { BatchResult, UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { encodeError, encodeReply } from '../model/encode-reply.js';
-import { isNoOp, RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.js';
-import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { BatchResult, UnitResult } from '../../../logic/redis-commands/batch/results.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import { NULL_ARRAY } from '../../../logic/redis-commands/model/reply.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import { encodeError, encodeReply } from '../model/encode-reply.ts';
+import { isNoOp, RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.ts';
+import { isUnavailable, isUnknownOutcome, replyOfFailure } from '../requests/failures.ts';
 
 export interface BlockedCommand {
   readonly unit: Unit;

@@ -18,18 +18,18 @@
  * elements which they move. A command therefore waits for the lines that can still change its keys (G68).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import type { Scheduler } from '../../../io/platform/ports/index.js';
-import { copyOf } from '../model/units.js';
-import type { Batcher, Run } from '../requests/batcher.js';
-import type { Cluster } from '../requests/cluster.js';
-import { KeyChanges, type KeyChange, type KeyListener } from './key-changes.js';
-import { byArrival, FIRST_WAVE, Line, LineCursor, LinesAhead } from './line.js';
-import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import type { Scheduler } from '../../../io/platform/ports/index.ts';
+import { copyOf } from '../model/units.ts';
+import type { Batcher, Run } from '../requests/batcher.ts';
+import type { Cluster } from '../requests/cluster.ts';
+import { KeyChanges, type KeyChange, type KeyListener } from './key-changes.ts';
+import { byArrival, FIRST_WAVE, Line, LineCursor, LinesAhead } from './line.ts';
+import { Waiter, type BlockedCommand, type WaiterHost } from './waiter.ts';
 
 /** A command examines no more lines than this, however many blocked moves lead to its keys. */
 const MAX_EXAMINED_LINES = 256;

@@ -3,7 +3,7 @@
 import {
   MAX_REDIS_BYTES_BEFORE_AUTH,
   MAX_REDIS_COMMANDS_BEFORE_AUTH,
-} from '../../../base/limits.js';
+} from '../../../base/limits.ts';
 
 export class InputBeforeAuth {
   sizeBytes = 0;

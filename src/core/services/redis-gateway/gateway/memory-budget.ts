@@ -4,8 +4,8 @@
  * can each stay just below theirs. When memory is short, the user that holds the most pays for it.
  */
 
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import type { MemoryLimits } from '../model/memory-limits.js';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import type { MemoryLimits } from '../model/memory-limits.ts';
 
 /** A user that holds less than this part of a budget does not wait when others have used it up. */
 const MODEST_SHARE = 1 / 8;

@@ -7,9 +7,9 @@
 
 import type { Writable } from 'node:stream';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { SharedBytes } from '../model/push.js';
-import type { MemoryBudget } from './memory-budget.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { SharedBytes } from '../model/push.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 
 const PORTION_BYTES = 64 * 1024;
 

@@ -2,8 +2,8 @@
 
 import type { Duplex } from 'node:stream';
 
-import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { CLIENT_READ_TIMEOUT_MS, CLOSE_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 
 export interface TimedConnection {
   readonly isClosing: boolean;

@@ -5,15 +5,15 @@
  * connection is described, so that a client without a name can be found.
  */
 
-import { REPORTED_BUSY_CLIENTS } from '../../../base/limits.js';
-import type { Clock } from '../../../io/platform/ports/index.js';
+import { REPORTED_BUSY_CLIENTS } from '../../../base/limits.ts';
+import type { Clock } from '../../../io/platform/ports/index.ts';
 import {
   busiestClients,
   MAX_CLIENT_LABEL_BYTES,
   type BusyConnection,
   type ClientTraffic,
-} from '../../../logic/wire/client-traffic.js';
-import { userNameOf, type ClientState } from '../commands/client-state.js';
+} from '../../../logic/wire/client-traffic.ts';
+import { userNameOf, type ClientState } from '../commands/client-state.ts';
 
 type Counts = ClientState['traffic'];
 interface Sum extends Counts, Pick<ClientTraffic, 'name' | 'user' | 'host'> {

@@ -1,8 +1,8 @@
 /** Bounds the number and the lifetime of the connections that have not authenticated. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_REDIS_CONNECTIONS_BEFORE_AUTH, REDIS_AUTH_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_REDIS_CONNECTIONS_BEFORE_AUTH, REDIS_AUTH_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 
 interface Pending {
   readonly host: ByteString;

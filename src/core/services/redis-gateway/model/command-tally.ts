@@ -1,8 +1,8 @@
 /** Finds the command that a connection sends most often, and the usual first segment of that command's keys. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments, Command } from '../../../logic/redis-commands/model/command.js';
-import { copyOf } from './units.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Arguments, Command } from '../../../logic/redis-commands/model/command.ts';
+import { copyOf } from './units.ts';
 
 type KeyPlaces = Partial<Pick<Command, 'keys' | 'movableKeys'>>;
 

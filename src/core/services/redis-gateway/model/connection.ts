@@ -1,15 +1,15 @@
 /** What the command pipeline needs from a client connection, and the commands that act on one. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.ts';
 import type {
   Arguments,
   CommandSignature,
   KeyPositions,
-} from '../../../logic/redis-commands/model/command.js';
-import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.js';
-import type { ReplyBytes } from './encode-reply.js';
+} from '../../../logic/redis-commands/model/command.ts';
+import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.ts';
+import type { ReplyBytes } from './encode-reply.ts';
 
 /** The state of a connection that decides how the leader executes its commands. */
 export interface Caller {

@@ -1,10 +1,10 @@
-import { readByteString, type ByteString } from '../../../base/codec/byte-string.js';
-import { ReplyWriter } from '../../../logic/redis-commands/model/reply-writer.js';
+import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
+import { ReplyWriter } from '../../../logic/redis-commands/model/reply-writer.ts';
 import {
   errorReply,
   type ProtocolVersion,
   type Reply,
-} from '../../../logic/redis-commands/model/reply.js';
+} from '../../../logic/redis-commands/model/reply.ts';
 
 export const OK_BYTES = '+OK\r\n';
 

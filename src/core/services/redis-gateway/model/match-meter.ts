@@ -3,11 +3,11 @@
  * clients share. A match can take (pattern length × subject length) steps.
  */
 
-import type { Meter } from '../../../logic/redis-commands/model/command.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import type { Glob } from '../../../logic/redis-commands/model/glob.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.js';
+import type { Meter } from '../../../logic/redis-commands/model/command.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import type { Glob } from '../../../logic/redis-commands/model/glob.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { MAX_GATEWAY_MATCH_WORK } from '../../../base/limits.ts';
 
 /** A match may always do this much work, so that a costly pattern cannot fail the ordinary ones. */
 const FREE_WORK = 256;

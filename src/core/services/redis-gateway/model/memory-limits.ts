@@ -10,12 +10,12 @@ import {
   MAX_REDIS_UNREAD_BYTES,
   REDIS_RESERVED_BYTES,
   REDIS_UNANSWERED_BUDGET_BYTES,
-} from '../../../base/limits.js';
+} from '../../../base/limits.ts';
 import {
   CEILING_SHARE,
   gatewayShareOf,
   type ProcessMemory,
-} from '../../../io/platform/memory/memory-limits.js';
+} from '../../../io/platform/memory/memory-limits.ts';
 
 export interface MemoryLimits {
   /** The arguments of one command or transaction. */

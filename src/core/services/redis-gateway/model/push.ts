@@ -2,9 +2,9 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.js';
-import { encodeReply } from './encode-reply.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { ProtocolVersion, Reply } from '../../../logic/redis-commands/model/reply.ts';
+import { encodeReply } from './encode-reply.ts';
 
 /** Bytes that wait in the reply queues of one or more connections. */
 export interface SharedBytes {

@@ -2,11 +2,11 @@
 
 import { Buffer } from 'node:buffer';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Caller } from './connection.js';
-import { ARGUMENT_OVERHEAD_BYTES } from './memory-limits.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { Caller } from './connection.ts';
+import { ARGUMENT_OVERHEAD_BYTES } from './memory-limits.ts';
 
 /** The caller of the commands that the gateway sends for itself. */
 export const GATEWAY: Caller = { protocol: 2, db: 0, user: 0 };

@@ -6,16 +6,16 @@
  * certainly had no effect. No element is therefore doubled (G102).
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import type { Logger, Scheduler } from '../../../io/platform/ports/index.js';
-import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import { isError } from '../model/encode-reply.js';
-import { commandUnit } from '../model/units.js';
-import { RESUBMIT_MS, type Batcher } from '../requests/batcher.js';
-import { isUnknownOutcome, replyOfFailure } from '../requests/failures.js';
-import { inverseOf } from './inverse-of-pop.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { Logger, Scheduler } from '../../../io/platform/ports/index.ts';
+import { unitBytes, type Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.ts';
+import { isError } from '../model/encode-reply.ts';
+import { commandUnit } from '../model/units.ts';
+import { RESUBMIT_MS, type Batcher } from '../requests/batcher.ts';
+import { isUnknownOutcome, replyOfFailure } from '../requests/failures.ts';
+import { inverseOf } from './inverse-of-pop.ts';
 
 interface Return {
   readonly unit: Unit;

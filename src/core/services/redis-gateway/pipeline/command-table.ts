@@ -1,7 +1,7 @@
 /** The commands that a client can send: those of the gateway, and those of the leader. */
 
-import { REDIS_COMMANDS } from '../../../logic/redis-commands/commands/table.js';
-import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.js';
+import { REDIS_COMMANDS } from '../../../logic/redis-commands/commands/table.ts';
+import { inGroup, type Grouped } from '../../../logic/redis-commands/model/command-groups.ts';
 import {
   ALL_KEYS,
   NO_KEYS,
@@ -10,10 +10,10 @@ import {
   type Command as LeaderCommand,
   type CommandSignature,
   type KeyPositions,
-} from '../../../logic/redis-commands/model/command.js';
-import { asCString } from '../../../logic/redis-commands/model/errors.js';
-import { unknownCommand } from '../../../logic/redis-commands/model/signature.js';
-import type { ConnectionCommand } from '../model/connection.js';
+} from '../../../logic/redis-commands/model/command.ts';
+import { asCString } from '../../../logic/redis-commands/model/errors.ts';
+import { unknownCommand } from '../../../logic/redis-commands/model/signature.ts';
+import type { ConnectionCommand } from '../model/connection.ts';
 
 /** These commands change the transaction state of their connection, which implements them. */
 export interface TransactionCommand extends CommandSignature {

@@ -6,11 +6,11 @@
  * finds an element after all, it is sent again as a write, so a wrong guess costs one round trip.
  */
 
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { wouldWrite } from '../../../logic/redis-commands/batch/results.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Batcher, Run } from '../requests/batcher.js';
-import { isUnavailable } from '../requests/failures.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { wouldWrite } from '../../../logic/redis-commands/batch/results.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Batcher, Run } from '../requests/batcher.ts';
+import { isUnavailable } from '../requests/failures.ts';
 
 type PopEnd = 'servedAtOnce' | 'servedLater' | 'timedOut';
 

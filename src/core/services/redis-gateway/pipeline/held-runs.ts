@@ -9,14 +9,14 @@
  * The time in which a run is held counts towards its deadline (G31).
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.js';
-import type { Timer } from '../../../io/platform/ports/index.js';
-import { countedSubjects, Precedence, writtenSubjects } from '../events/precedence.js';
-import type { LinesAhead } from '../events/line.js';
-import { RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.js';
-import type { ClusterPorts } from '../requests/cluster.js';
-import type { Quorum } from '../requests/quorum.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import { countedSubjects, Precedence, writtenSubjects } from '../events/precedence.ts';
+import type { LinesAhead } from '../events/line.ts';
+import { RESUBMIT_MS, type Batcher, type Run } from '../requests/batcher.ts';
+import type { ClusterPorts } from '../requests/cluster.ts';
+import type { Quorum } from '../requests/quorum.ts';
 
 /** The part of `Subscriptions` that repairs the numbers of subscribers after an outage (G18). */
 export interface Recounter {

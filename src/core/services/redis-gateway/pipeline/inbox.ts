@@ -1,8 +1,8 @@
 /** The commands of one connection that have not been planned yet. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { memoryOf } from '../model/units.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { memoryOf } from '../model/units.ts';
 
 /** A command that could not be read. `name` is empty if it is unknown. */
 export class Unreadable {

@@ -1,10 +1,10 @@
 /** Builds the command that puts back what a blocking pop has taken. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
 
 export interface Inverse {
   readonly key: ByteString;

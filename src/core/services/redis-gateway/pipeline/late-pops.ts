@@ -6,7 +6,7 @@
  * A task whose reply the gateway writes at that moment would be lost.
  */
 
-import type { Clock, Scheduler } from '../../../io/platform/ports/index.js';
+import type { Clock, Scheduler } from '../../../io/platform/ports/index.ts';
 
 /** A command that takes this long has waited for a quorum or for a long script. */
 const LATE_MS = 5_000;

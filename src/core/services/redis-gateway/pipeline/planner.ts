@@ -1,29 +1,29 @@
 /** Turns the commands of one connection into plans, in order, after the checks that Redis makes. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { integerOf, optionOf } from '../../../logic/redis-commands/model/arguments.js';
-import { onlyReads, type Arguments } from '../../../logic/redis-commands/model/command.js';
-import { checkSignature, fullNameOf } from '../../../logic/redis-commands/model/signature.js';
-import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { integerOf, optionOf } from '../../../logic/redis-commands/model/arguments.ts';
+import { onlyReads, type Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { checkSignature, fullNameOf } from '../../../logic/redis-commands/model/signature.ts';
+import type { CommandCounts } from '../../../logic/redis-commands/statistics/command-counts.ts';
 import {
   MAX_GATEWAY_ARGUMENTS,
   MAX_GATEWAY_COMMAND_BYTES,
   MAX_GATEWAY_REPLY_BYTES,
-} from '../../../base/limits.js';
-import type { Connection, ConnectionCommand } from '../model/connection.js';
-import { encodeError, isError, OK_BYTES } from '../model/encode-reply.js';
-import type { MemoryLimits } from '../model/memory-limits.js';
-import { commandUnit, transactionUnit } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
-import type { Cluster } from '../requests/cluster.js';
+} from '../../../base/limits.ts';
+import type { Connection, ConnectionCommand } from '../model/connection.ts';
+import { encodeError, isError, OK_BYTES } from '../model/encode-reply.ts';
+import type { MemoryLimits } from '../model/memory-limits.ts';
+import { commandUnit, transactionUnit } from '../model/units.ts';
+import type { Batcher } from '../requests/batcher.ts';
+import type { Cluster } from '../requests/cluster.ts';
 import {
   describeUnknown,
   type Command,
   type CommandTable,
   type DataCommand,
   type TransactionCommand,
-} from './command-table.js';
+} from './command-table.ts';
 import {
   encodeAborted,
   encodeFailedRead,
@@ -31,11 +31,11 @@ import {
   UnitPlan,
   type Outcome,
   type Plan,
-} from './plan.js';
-import type { Bodies, ScriptBodies } from './script-bodies.js';
-import type { SharedScripts } from './shared-scripts.js';
-import type { TaskTurns } from './task-turns.js';
-import { Transaction, type Queued } from './transaction.js';
+} from './plan.ts';
+import type { Bodies, ScriptBodies } from './script-bodies.ts';
+import type { SharedScripts } from './shared-scripts.ts';
+import type { TaskTurns } from './task-turns.ts';
+import { Transaction, type Queued } from './transaction.ts';
 
 export interface PlannerContext<C> {
   readonly table: CommandTable<C>;

@@ -8,10 +8,10 @@
  * entry has no change after the lookup.
  */
 
-import { MAX_REDIS_KEY_BYTES } from '../../../logic/kv/model/format-constants.js';
-import { unitBytes } from '../../../logic/redis-commands/batch/batch.js';
-import type { Users } from '../events/users.js';
-import type { UnitPlan } from './plan.js';
+import { MAX_REDIS_KEY_BYTES } from '../../../logic/kv/model/format-constants.ts';
+import { unitBytes } from '../../../logic/redis-commands/batch/batch.ts';
+import type { Users } from '../events/users.ts';
+import type { UnitPlan } from './plan.ts';
 
 /** The WATCH commands of one transaction in the run that is being collected, whose EXEC is not. */
 interface Open {

@@ -7,15 +7,15 @@
 
 import { createHash } from 'node:crypto';
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Arguments, Command } from '../../../logic/redis-commands/model/command.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Arguments, Command } from '../../../logic/redis-commands/model/command.ts';
 import {
   evictUnused,
   type Evictable,
-} from '../../../logic/redis-commands/scripting/second-chance.js';
-import { MAX_REDIS_SCRIPTS } from '../../../base/limits.js';
-import { copyOf } from '../model/units.js';
+} from '../../../logic/redis-commands/scripting/second-chance.ts';
+import { MAX_REDIS_SCRIPTS } from '../../../base/limits.ts';
+import { copyOf } from '../model/units.ts';
 
 export interface CachedScript extends Evictable {
   readonly body: ByteString;

@@ -6,23 +6,23 @@
  * this is optional: without it, a script still runs through the gateway that has loaded it.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
 import {
   MAX_SHARED_SCRIPT_BYTES,
   type ScriptPool,
-} from '../../../logic/redis-commands/commands/shared-scripts.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { checkScript } from '../../../logic/redis-commands/scripting/script.js';
-import { REDIS_BATCH_BYTES } from '../../../base/limits.js';
-import type { Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import { commandUnit, GATEWAY, memoryOf, transactionUnit } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
-import { isUnavailable } from '../requests/failures.js';
-import { briefly, optionalValue } from '../requests/optional.js';
-import type { Bodies, CachedScript, ScriptBodies } from './script-bodies.js';
+} from '../../../logic/redis-commands/commands/shared-scripts.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { checkScript } from '../../../logic/redis-commands/scripting/script.ts';
+import { REDIS_BATCH_BYTES } from '../../../base/limits.ts';
+import type { Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import { commandUnit, GATEWAY, memoryOf, transactionUnit } from '../model/units.ts';
+import type { Batcher } from '../requests/batcher.ts';
+import { isUnavailable } from '../requests/failures.ts';
+import { briefly, optionalValue } from '../requests/optional.ts';
+import type { Bodies, CachedScript, ScriptBodies } from './script-bodies.ts';
 
 interface Write {
   readonly args: Arguments;

@@ -6,8 +6,8 @@
  * user that has used the least time then goes first, and its connections take turns.
  */
 
-import type { ClusterPorts } from '../requests/cluster.js';
-import type { Outcome } from './plan.js';
+import type { ClusterPorts } from '../requests/cluster.ts';
+import type { Outcome } from './plan.ts';
 
 const SLICE_MS = 5;
 

@@ -1,11 +1,11 @@
 /** Marks the plans of a connection that has client tracking on. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Connection, ReadTracker } from '../model/connection.js';
-import { encodeReply } from '../model/encode-reply.js';
-import type { Command } from './command-table.js';
-import type { Plan, UnitPlan } from './plan.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { Connection, ReadTracker } from '../model/connection.ts';
+import { encodeReply } from '../model/encode-reply.ts';
+import type { Command } from './command-table.ts';
+import type { Plan, UnitPlan } from './plan.ts';
 
 /**
  * Call this for each command as soon as it has been planned. CLIENT CACHING is answered here, because

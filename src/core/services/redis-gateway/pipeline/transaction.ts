@@ -1,16 +1,16 @@
 /** The state of one connection's MULTI and WATCH, from the first WATCH until EXEC or DISCARD. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Caller } from '../model/connection.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import type { Unit, Watch } from '../../../logic/redis-commands/batch/batch.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { Caller } from '../model/connection.ts';
 import {
   ARGUMENT_OVERHEAD_BYTES,
   describeTooLarge,
   type MemoryLimits,
-} from '../model/memory-limits.js';
-import { copyOf, transactionUnit } from '../model/units.js';
-import type { Command } from './command-table.js';
+} from '../model/memory-limits.ts';
+import { copyOf, transactionUnit } from '../model/units.ts';
+import type { Command } from './command-table.ts';
 
 export interface Queued<C> {
   readonly command: Command<C>;

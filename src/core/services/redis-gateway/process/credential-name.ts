@@ -1,10 +1,10 @@
-import { LOCAL } from '../../../base/audit.js';
-import { describeIdentity } from '../../../base/identity.js';
-import { readCredentials } from '../../../io/certificates/credentials.js';
+import { LOCAL } from '../../../base/audit.ts';
+import { describeIdentity } from '../../../base/identity.ts';
+import { readCredentials } from '../../../io/certificates/credentials.ts';
 import {
   isRemote,
   type ClusterLocation,
-} from '../../../management/cluster/directory/find-cluster.js';
+} from '../../../management/cluster/directory/find-cluster.ts';
 
 /** Names a gateway's own credential, as the audit lines of the nodes do. */
 export function credentialNameOf(location: ClusterLocation): string {

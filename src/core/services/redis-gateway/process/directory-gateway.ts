@@ -7,26 +7,26 @@ import { symlinkSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { requireSameCluster } from '../../../management/cluster/directory/companion-record.js';
-import { withCliLock } from '../../../management/cluster/directory/cli-lock.js';
-import { isLink, removeIfThere } from '../../../management/cluster/directory/cluster-files.js';
-import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
-import { prepareSocketDirectory } from '../../../management/cluster/directory/socket-directory.js';
+import { requireSameCluster } from '../../../management/cluster/directory/companion-record.ts';
+import { withCliLock } from '../../../management/cluster/directory/cli-lock.ts';
+import { isLink, removeIfThere } from '../../../management/cluster/directory/cluster-files.ts';
+import type { Cluster } from '../../../management/cluster/directory/find-cluster.ts';
+import { prepareSocketDirectory } from '../../../management/cluster/directory/socket-directory.ts';
 import {
   findGateway,
   forgetGateway,
   readGatewayRecord,
   writeGatewayRecord,
   type GatewayRecord,
-} from '../../../management/cluster/redis/gateway-record.js';
-import { hasMoved } from '../../../management/cluster/with-credential.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { RUN_FILE_CHECK_MS } from '../../../base/limits.js';
-import { machine } from '../../../io/platform/machine.js';
-import { sleep } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { GatewayServer } from './gateway-server.js';
-import type { ClusterLayout } from '../../../io/config/cluster-layout.js';
+} from '../../../management/cluster/redis/gateway-record.ts';
+import { hasMoved } from '../../../management/cluster/with-credential.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { RUN_FILE_CHECK_MS } from '../../../base/limits.ts';
+import { machine } from '../../../io/platform/machine.ts';
+import { sleep } from '../../../io/platform/node/real-time.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import type { GatewayServer } from './gateway-server.ts';
+import type { ClusterLayout } from '../../../io/config/cluster-layout.ts';
 
 export interface DirectoryGatewayOptions {
   readonly cluster: Cluster;

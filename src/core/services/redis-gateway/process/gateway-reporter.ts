@@ -1,23 +1,23 @@
 /** Finds out whether a gateway reaches a quorum, and tells the nodes and its own health checks. */
 
-import { AssertionCounter } from '../../../base/assert.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { residentBytes } from '../../../io/platform/node/resident-bytes.js';
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.js';
-import type { GatewayReport } from '../../../logic/wire/node-status.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import type { HealthSource } from '../../../io/transport/port/health-server.js';
-import { Exposition } from '../../../runtime/server/monitor/exposition.js';
+import { AssertionCounter } from '../../../base/assert.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { residentBytes } from '../../../io/platform/node/resident-bytes.ts';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { epochMs, realClock, sleep } from '../../../io/platform/node/real-time.ts';
+import type { GatewayReport } from '../../../logic/wire/node-status.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import type { HealthSource } from '../../../io/transport/port/health-server.ts';
+import { Exposition } from '../../../runtime/server/monitor/exposition.ts';
 import {
   MAX_REPORT_AGE_MS,
   whyGatewayNotReady,
   writeGatewayMetrics,
-} from '../../../runtime/server/monitor/gateway-health.js';
-import { isLockout } from '../../../management/cluster/renewal/error-kinds.js';
-import { isDelayed } from '../requests/failures.js';
-import { Quorum } from '../requests/quorum.js';
-import type { ReportSink } from './report-sinks.js';
+} from '../../../runtime/server/monitor/gateway-health.ts';
+import { isLockout } from '../../../management/cluster/renewal/error-kinds.ts';
+import { isDelayed } from '../requests/failures.ts';
+import { Quorum } from '../requests/quorum.ts';
+import type { ReportSink } from './report-sinks.ts';
 
 const INTERVAL_MS = 1_000;
 /** Longer than an election, so that a failover leaves the gateway ready. */

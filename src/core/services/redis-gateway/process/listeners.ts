@@ -2,13 +2,13 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 
-import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.js';
-import { errorIdOf, OmnikvError } from '../../../base/errors.js';
-import { nodeSocketFiles } from '../../../io/platform/node/socket-file.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { listenAt } from '../../../io/transport/socket-listener.js';
-import type { Gateway } from '../gateway/gateway.js';
-import { bytesOfText } from '../../../base/codec/byte-string.js';
+import { formatEndpoint, tcpEndpoint } from '../../../base/endpoint.ts';
+import { errorIdOf, OmnikvError } from '../../../base/errors.ts';
+import { nodeSocketFiles } from '../../../io/platform/node/socket-file.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { listenAt } from '../../../io/transport/socket-listener.ts';
+import type { Gateway } from '../gateway/gateway.ts';
+import { bytesOfText } from '../../../base/codec/byte-string.ts';
 
 /** Only the owner can open the socket, so its clients need no password. */
 export async function listenOnSocket(

@@ -1,15 +1,15 @@
 /** The background process of the Redis gateway. `cluster/redis` starts it. */
 
-import { runCompanion } from '../../../management/cluster/companions/companion-main.js';
-import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.js';
-import { locateCluster } from '../../../management/cluster/directory/find-cluster.js';
-import { gatewayDirectoryOf } from '../../../management/cluster/redis/gateway-record.js';
-import type { GatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { withCredential } from '../../../management/cluster/with-credential.js';
-import { serveDirectory } from './directory-gateway.js';
-import { isOnOneHost } from '../../../management/cluster/directory/cluster-network.js';
-import { credentialNameOf } from './credential-name.js';
-import { GatewayServer } from './gateway-server.js';
+import { runCompanion } from '../../../management/cluster/companions/companion-main.ts';
+import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../../management/cluster/directory/find-cluster.ts';
+import { gatewayDirectoryOf } from '../../../management/cluster/redis/gateway-record.ts';
+import type { GatewaySettings } from '../../../management/cluster/redis/gateway-settings.ts';
+import { withCredential } from '../../../management/cluster/with-credential.ts';
+import { serveDirectory } from './directory-gateway.ts';
+import { isOnOneHost } from '../../../management/cluster/directory/cluster-network.ts';
+import { credentialNameOf } from './credential-name.ts';
+import { GatewayServer } from './gateway-server.ts';
 
 runCompanion<GatewaySettings>(async (context) => {
   const { directory, links, settings, isSupervised, onReady } = context;

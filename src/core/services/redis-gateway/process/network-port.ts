@@ -13,20 +13,20 @@ import {
   readServerCertificate,
   type CertificateFiles,
   type ServerCertificate,
-} from '../../../io/certificates/index.js';
-import type { Cluster } from '../../../management/cluster/directory/find-cluster.js';
+} from '../../../io/certificates/index.ts';
+import type { Cluster } from '../../../management/cluster/directory/find-cluster.ts';
 import type {
   CertificateSource,
   GatewayNetwork,
-} from '../../../management/cluster/redis/gateway-network.js';
-import { formatEndpoint } from '../../../base/endpoint.js';
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import { realClock, realScheduler } from '../../../io/platform/node/real-time.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { LogThrottle } from '../../../io/transport/log-throttle.js';
-import { AddressWait, bind } from '../../../io/transport/port/bind.js';
-import { HandshakeQueue } from '../../../io/transport/port/handshake-queue.js';
-import { loadTls } from '../../../io/transport/tls/tls-context.js';
+} from '../../../management/cluster/redis/gateway-network.ts';
+import { formatEndpoint } from '../../../base/endpoint.ts';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { realClock, realScheduler } from '../../../io/platform/node/real-time.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { LogThrottle } from '../../../io/transport/log-throttle.ts';
+import { AddressWait, bind } from '../../../io/transport/port/bind.ts';
+import { HandshakeQueue } from '../../../io/transport/port/handshake-queue.ts';
+import { loadTls } from '../../../io/transport/tls/tls-context.ts';
 
 export interface NetworkPortOptions {
   readonly network: GatewayNetwork;

@@ -8,12 +8,12 @@
 
 import type { Socket } from 'node:net';
 
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import { DEFAULT_START_TIMEOUT_MS, REDIS_USER_CHECK_MS } from '../../../base/limits.js';
-import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import type { Client } from '../../../runtime/client/index.js';
-import type { Gateway } from '../gateway/gateway.js';
-import { acceptTcp } from './listeners.js';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import { DEFAULT_START_TIMEOUT_MS, REDIS_USER_CHECK_MS } from '../../../base/limits.ts';
+import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import type { Gateway } from '../gateway/gateway.ts';
+import { acceptTcp } from './listeners.ts';
 
 const NO_LEADER = 'LOADING the gateway has not reached a leader of the cluster yet';
 

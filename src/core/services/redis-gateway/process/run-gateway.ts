@@ -2,32 +2,32 @@
 
 import { dirname, join } from 'node:path';
 
-import { ensureDirectory, writing } from '../../../management/cluster/directory/cluster-files.js';
-import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.js';
+import { ensureDirectory, writing } from '../../../management/cluster/directory/cluster-files.ts';
+import { connectToCluster } from '../../../management/cluster/directory/connect-to-cluster.ts';
 import {
   type Cluster,
   type ClusterLocation,
   withResolvedLinks,
-} from '../../../management/cluster/directory/find-cluster.js';
+} from '../../../management/cluster/directory/find-cluster.ts';
 import {
   gatewayDirectoryOf,
   type GatewayAddress,
-} from '../../../management/cluster/redis/gateway-record.js';
-import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.js';
-import { hasMoved, withCredential } from '../../../management/cluster/with-credential.js';
-import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.js';
-import type { RedisConfig } from '../../../io/config/redis-config.js';
-import { reasonOf } from '../../../base/errors.js';
-import { FileLogger, streamLogger } from '../../../io/platform/node/file-logger.js';
-import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.js';
-import { isOnOneHost } from '../../../management/cluster/directory/cluster-network.js';
-import { gatewayNames, requireNames } from '../../../management/cluster/directory/own-files.js';
-import { requireOwner } from '../../../io/platform/node/ownership.js';
-import type { Logger } from '../../../io/platform/ports/index.js';
-import { workingDirectory } from '../../../io/platform/surroundings.js';
-import { credentialNameOf } from './credential-name.js';
-import { serveDirectory } from './directory-gateway.js';
-import { GatewayServer, type GatewayServerOptions } from './gateway-server.js';
+} from '../../../management/cluster/redis/gateway-record.ts';
+import { gatewaySettings } from '../../../management/cluster/redis/gateway-settings.ts';
+import { hasMoved, withCredential } from '../../../management/cluster/with-credential.ts';
+import { REDIS_SOCKET_NAME } from '../../../io/config/cluster-layout.ts';
+import type { RedisConfig } from '../../../io/config/redis-config.ts';
+import { reasonOf } from '../../../base/errors.ts';
+import { FileLogger, streamLogger } from '../../../io/platform/node/file-logger.ts';
+import { nodeFileSystem as fileSystem } from '../../../io/platform/node/node-file-system.ts';
+import { isOnOneHost } from '../../../management/cluster/directory/cluster-network.ts';
+import { gatewayNames, requireNames } from '../../../management/cluster/directory/own-files.ts';
+import { requireOwner } from '../../../io/platform/node/ownership.ts';
+import type { Logger } from '../../../io/platform/ports/index.ts';
+import { workingDirectory } from '../../../io/platform/surroundings.ts';
+import { credentialNameOf } from './credential-name.ts';
+import { serveDirectory } from './directory-gateway.ts';
+import { GatewayServer, type GatewayServerOptions } from './gateway-server.ts';
 
 export interface RunGatewayOptions extends Pick<
   GatewayServerOptions,

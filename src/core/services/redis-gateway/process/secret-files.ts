@@ -8,9 +8,9 @@
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 
-import { reasonOf } from '../../../base/errors.js';
-import { SECRET_FILE_CHECK_MS } from '../../../base/limits.js';
-import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { SECRET_FILE_CHECK_MS } from '../../../base/limits.ts';
+import type { Logger, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
 
 export interface SecretFilesOptions {
   /** Names the log's events, such as `password-reloaded`. */

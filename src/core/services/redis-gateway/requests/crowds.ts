@@ -9,8 +9,8 @@
  * second batch in flight hides a round trip, which is worth more.
  */
 
-import type { Timer } from '../../../io/platform/ports/index.js';
-import type { ClusterPorts, CrowdPolicy } from './cluster.js';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import type { ClusterPorts, CrowdPolicy } from './cluster.ts';
 
 const MIN_CROWD_RUNS = 8;
 /** A crowd's runs have at most this many units and bytes on average. */

@@ -1,9 +1,9 @@
 /** Turns a failed request to the cluster into the error that Redis has for the same situation. */
 
-import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.js';
-import { replyOfError } from '../../../logic/redis-commands/model/errors.js';
-import { bytesOfText } from '../../../base/codec/byte-string.js';
-import { errorReply, type ErrorReply } from '../../../logic/redis-commands/model/reply.js';
+import { OmnikvError, UnknownOutcomeError, type ErrorId } from '../../../base/errors.ts';
+import { replyOfError } from '../../../logic/redis-commands/model/errors.ts';
+import { bytesOfText } from '../../../base/codec/byte-string.ts';
+import { errorReply, type ErrorReply } from '../../../logic/redis-commands/model/reply.ts';
 
 const UNAVAILABLE: ReadonlySet<ErrorId> = new Set([
   'OMNIKV_NO_QUORUM',

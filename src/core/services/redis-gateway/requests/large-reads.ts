@@ -1,10 +1,10 @@
 /** Fetches the parts of large replies, in bounded memory (G2). */
 
-import { fetchParts, type AnswerPart } from '../../../runtime/client/fetch-parts.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../../base/limits.js';
-import { memoryAdvice } from '../model/memory-limits.js';
-import type { Cluster } from './cluster.js';
+import { fetchParts, type AnswerPart } from '../../../runtime/client/fetch-parts.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../../base/limits.ts';
+import { memoryAdvice } from '../model/memory-limits.ts';
+import type { Cluster } from './cluster.ts';
 
 export class LargeReads {
   readonly #cluster: Cluster;

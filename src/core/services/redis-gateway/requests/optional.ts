@@ -1,10 +1,10 @@
 /** Requests whose results a client can do without, if the leader is away. */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.js';
-import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.js';
-import type { UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import type { Scheduler } from '../../../io/platform/ports/index.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastAnswerOf } from '../../../logic/redis-commands/batch/answers.ts';
+import type { HiddenCommand } from '../../../logic/redis-commands/batch/hidden-command.ts';
+import type { UnitResult } from '../../../logic/redis-commands/batch/results.ts';
+import type { Scheduler } from '../../../io/platform/ports/index.ts';
 
 /** About as long as an election takes. */
 const WAIT_MS = 1_000;

@@ -6,11 +6,11 @@
  * wait. All other commands fail, so that a cache or a web request does not hang.
  */
 
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import { isSentinelChannel } from '../../../logic/redis-commands/commands/sentinel-channels.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
 
 /**
  * Celery and RQ keep their records with ordinary commands on any connection, so only the names of the

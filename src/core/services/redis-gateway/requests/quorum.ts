@@ -1,8 +1,8 @@
 /** Tells a gateway that only waits for the leader from one that has lost its quorum (G30). */
 
-import type { Client } from '../../../runtime/client/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import type { NodeStatus } from '../../../logic/wire/node-status.js';
+import type { Client } from '../../../runtime/client/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import type { NodeStatus } from '../../../logic/wire/node-status.ts';
 
 const STATUS_DEADLINE_MS = 900;
 

@@ -1,14 +1,14 @@
 /** Sends the slow ones among the gateway's own commands to the leader's slow log. */
 
-import type { Clock } from '../../../io/platform/ports/index.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { STORED_SETTINGS } from '../../../logic/redis-commands/model/stored-settings.js';
-import { shortenCommand } from '../../../logic/redis-commands/statistics/slow-log.js';
-import type { Caller } from '../model/connection.js';
-import { commandUnit } from '../model/units.js';
-import type { Batcher } from './batcher.js';
-import { optionalValue } from './optional.js';
+import type { Clock } from '../../../io/platform/ports/index.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { STORED_SETTINGS } from '../../../logic/redis-commands/model/stored-settings.ts';
+import { shortenCommand } from '../../../logic/redis-commands/statistics/slow-log.ts';
+import type { Caller } from '../model/connection.ts';
+import { commandUnit } from '../model/units.ts';
+import type { Batcher } from './batcher.ts';
+import { optionalValue } from './optional.ts';
 
 /** After this long, any command is sent, because the leader's reply has the current threshold. */
 const REFRESH_MS = 10_000;

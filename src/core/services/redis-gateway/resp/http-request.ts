@@ -1,4 +1,4 @@
-import type { Request } from './request-parser.js';
+import type { Request } from './request-parser.ts';
 
 /**
  * A web page can make a browser post to the port, and the lines of the body would run as inline

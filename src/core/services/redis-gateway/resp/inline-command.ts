@@ -4,7 +4,7 @@
  * closing quote must end its word.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 
 const SPACES = ' \t\r\v\f';
 /** A vertical tab or a form feed is skipped between words, but does not end a word. */

@@ -7,15 +7,15 @@
  * arrived (G2).
  */
 
-import { MAX_REDIS_INLINE_BYTES } from '../../../base/limits.js';
-import type { ByteString } from '../../../base/codec/byte-string.js';
+import { MAX_REDIS_INLINE_BYTES } from '../../../base/limits.ts';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
 import {
   ARGUMENT_OVERHEAD_BYTES,
   DEFAULT_MEMORY_LIMITS,
   describeTooLarge,
   type MemoryLimits,
-} from '../model/memory-limits.js';
-import { splitInline } from './inline-command.js';
+} from '../model/memory-limits.ts';
+import { splitInline } from './inline-command.ts';
 
 /** A command's name, followed by its arguments. */
 export type Request = ByteString[];

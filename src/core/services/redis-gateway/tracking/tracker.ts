@@ -1,18 +1,18 @@
 /** The tracking state of one connection: which of its reads count, and the messages that it gets. */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { findCommand } from '../../../logic/redis-commands/commands/table.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.js';
-import type { Scheduler } from '../../../io/platform/ports/index.js';
-import { keysOf } from '../description/key-specs.js';
-import type { KeyChange } from '../events/key-changes.js';
-import type { Subscriptions } from '../events/subscriptions.js';
-import type { Subscriber } from '../events/topic.js';
-import { mayUse, mayWatch } from '../events/users.js';
-import type { Caller, Executed, ReadTracker } from '../model/connection.js';
-import { Push } from '../model/push.js';
-import type { Cache, Tracking } from './tracking.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { findCommand } from '../../../logic/redis-commands/commands/table.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { errorReply, OK, type Reply } from '../../../logic/redis-commands/model/reply.ts';
+import type { Scheduler } from '../../../io/platform/ports/index.ts';
+import { keysOf } from '../description/key-specs.ts';
+import type { KeyChange } from '../events/key-changes.ts';
+import type { Subscriptions } from '../events/subscriptions.ts';
+import type { Subscriber } from '../events/topic.ts';
+import { mayUse, mayWatch } from '../events/users.ts';
+import type { Caller, Executed, ReadTracker } from '../model/connection.ts';
+import { Push } from '../model/push.ts';
+import type { Cache, Tracking } from './tracking.ts';
 
 /** `all` tracks every read, and `bcast` reports every change under its prefixes. */
 export type TrackingMode = 'all' | 'optin' | 'optout' | 'bcast';

@@ -7,17 +7,17 @@
  * has read. It names these keys, because Lettuce cannot handle the message that stands for all keys.
  */
 
-import type { ByteString } from '../../../base/codec/byte-string.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { CommandError } from '../../../logic/redis-commands/model/errors.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import { REDIS_TRACKING_LEASE_MS } from '../../../base/limits.js';
-import type { Timer } from '../../../io/platform/ports/index.js';
-import { KeyChanges, type KeyChange } from '../events/key-changes.js';
-import type { Users } from '../events/users.js';
-import { commandUnit, copyOf, GATEWAY } from '../model/units.js';
-import type { Batcher } from '../requests/batcher.js';
-import type { Cluster, ClusterPorts } from '../requests/cluster.js';
+import type { ByteString } from '../../../base/codec/byte-string.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { CommandError } from '../../../logic/redis-commands/model/errors.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import { REDIS_TRACKING_LEASE_MS } from '../../../base/limits.ts';
+import type { Timer } from '../../../io/platform/ports/index.ts';
+import { KeyChanges, type KeyChange } from '../events/key-changes.ts';
+import type { Users } from '../events/users.ts';
+import { commandUnit, copyOf, GATEWAY } from '../model/units.ts';
+import type { Batcher } from '../requests/batcher.ts';
+import type { Cluster, ClusterPorts } from '../requests/cluster.ts';
 
 /** A connection that has tracking on. */
 export interface Cache {

@@ -1,8 +1,8 @@
 /** Tells the entries that a user would call writes from the rest. */
 
-import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
+import { SUBSCRIPTIONS_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { readEffects } from '../../../logic/kv/redis/effect-codec.ts';
 
 /** False for times, new sessions, published messages, and what gateways record about themselves. */
 export function mayChangeData(entry: Uint8Array): boolean {

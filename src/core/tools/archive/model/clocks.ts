@@ -1,6 +1,6 @@
 /** What an archiver records about the leader's clock and its own. All times are Unix times. */
 
-import { formatDuration } from '../../../base/text.js';
+import { formatDuration } from '../../../base/text.ts';
 
 /** Two clocks agree within this, and a smaller change of one clock is ignored (Y20). */
 export const AGREEMENT_MS = 2_000;

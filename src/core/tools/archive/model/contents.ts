@@ -7,7 +7,7 @@ import {
   type ArchiveObject,
   type LogObject,
   type SnapshotObject,
-} from './names.js';
+} from './names.ts';
 
 /** A span in which every state can be restored. All bounds are inclusive. */
 export interface Range {

@@ -3,7 +3,7 @@
  * that the beginning of a range is gone, so such losses are remembered here (Y27).
  */
 
-import type { Contents, Range } from './contents.js';
+import type { Contents, Range } from './contents.ts';
 
 /** In all methods, `sinceMs` is the earliest moment that --keep asks for. */
 export class GapCounter {

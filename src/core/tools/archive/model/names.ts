@@ -5,7 +5,7 @@
  * random tag, so two writers that choose the same number still begin different histories.
  */
 
-import type { StoredObject } from '../../object-store/store.js';
+import type { StoredObject } from '../../object-store/store.ts';
 
 export interface SnapshotObject extends StoredObject {
   readonly kind: 'snapshot';

@@ -1,7 +1,7 @@
 /** Decides from a listing which state a moment means, and which objects rebuild it. */
 
-import { advice, again, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
+import { advice, again, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
 import {
   describeRange,
   formatTime,
@@ -10,9 +10,9 @@ import {
   lossesOf,
   type Contents,
   type Range,
-} from './contents.js';
-import { numberOf, type LogObject, type SnapshotObject } from './names.js';
-import { partsOf } from './runs.js';
+} from './contents.ts';
+import { numberOf, type LogObject, type SnapshotObject } from './names.ts';
+import { partsOf } from './runs.ts';
 
 export type Moment = { readonly history?: number | undefined } & (
   | { readonly kind: 'latest' }

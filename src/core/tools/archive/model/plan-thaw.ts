@@ -1,10 +1,10 @@
 /** Says which objects must come back from cold storage before a restore. */
 
-import { formatTime, lastTimeOf, type Contents } from './contents.js';
-import type { ArchiveObject } from './names.js';
-import { inHistory, snapshotFor, type Moment } from './plan-restore.js';
-import { findReplaced, isBelow } from './plan-upkeep.js';
-import { countParts, partsOf } from './runs.js';
+import { formatTime, lastTimeOf, type Contents } from './contents.ts';
+import type { ArchiveObject } from './names.ts';
+import { inHistory, snapshotFor, type Moment } from './plan-restore.ts';
+import { findReplaced, isBelow } from './plan-upkeep.ts';
+import { countParts, partsOf } from './runs.ts';
 
 const MAX_NAMED_COUNT = 20;
 

@@ -1,7 +1,7 @@
 /** Decides from a listing what to merge, what to delete, and when a snapshot is due. */
 
-import { byPlace, endOf, lastTimeOf, objectsOf, sizeOf, type Contents } from './contents.js';
-import { isFormat1, type ArchiveObject, type LogObject, type SnapshotObject } from './names.js';
+import { byPlace, endOf, lastTimeOf, objectsOf, sizeOf, type Contents } from './contents.ts';
+import { isFormat1, type ArchiveObject, type LogObject, type SnapshotObject } from './names.ts';
 
 export interface Retention {
   readonly keepMs: number;

@@ -1,8 +1,8 @@
 /** What an archive's writer and readers need from their surroundings, real or simulated. */
 
-import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
-import type { ReportedArchive } from '../../../logic/wire/node-status.js';
-import type { StoredObject } from '../../object-store/store.js';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.ts';
+import type { ReportedArchive } from '../../../logic/wire/node-status.ts';
+import type { StoredObject } from '../../object-store/store.ts';
 
 /**
  * Work that may wait, with `yield*` in the place of `await`. Only ports yield: the real ones a

@@ -1,8 +1,8 @@
 /** Follows a log entry by entry, and knows what identifies the place and what time it is there. */
 
-import { crc32 } from '../../../base/codec/checksum.js';
-import { isClockEntry, wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
-import { AGREEMENT_MS, clocksAgree, type ClockStep, type Reading } from './clocks.js';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { isClockEntry, wallTimeOf } from '../../../logic/kv/operations/command-codec.ts';
+import { AGREEMENT_MS, clocksAgree, type ClockStep, type Reading } from './clocks.ts';
 
 /** Identifies the end of a log. */
 export interface Tail {

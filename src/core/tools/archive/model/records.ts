@@ -1,15 +1,15 @@
 /** The records of log objects, and of format 1's end files. archive/FORMATS.md describes them. */
 
-import { bytesOfHex, hexOf } from '../../../base/bytes.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { crc32, crc32OfRange } from '../../../base/codec/checksum.js';
-import { decodeAll } from '../../../base/codec/decoded.js';
-import { bool, noFields, optional, record, uint, type Field } from '../../../base/codec/fields.js';
-import { readU32, writeU32 } from '../../../base/codec/fixed-width.js';
-import { MAX_REDIS_FRAME_BYTES } from '../../../base/limits.js';
-import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
-import type { ClockStep, Reading } from './clocks.js';
-import type { Position } from './position.js';
+import { bytesOfHex, hexOf } from '../../../base/bytes.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { crc32, crc32OfRange } from '../../../base/codec/checksum.ts';
+import { decodeAll } from '../../../base/codec/decoded.ts';
+import { bool, noFields, optional, record, uint, type Field } from '../../../base/codec/fields.ts';
+import { readU32, writeU32 } from '../../../base/codec/fixed-width.ts';
+import { MAX_REDIS_FRAME_BYTES } from '../../../base/limits.ts';
+import { unsupportedFormat } from '../../../io/storage/format/storage-errors.ts';
+import type { ClockStep, Reading } from './clocks.ts';
+import type { Position } from './position.ts';
 
 const ARCHIVE_VERSION = 3;
 export const RECORD_HEADER_BYTES = 12;

@@ -4,7 +4,7 @@
  * for each of its parts.
  */
 
-import { nameOf, type ArchiveObject, type LogObject, type Run } from './names.js';
+import { nameOf, type ArchiveObject, type LogObject, type Run } from './names.ts';
 
 const MAX_STEP = 2 ** 32 - 1;
 

@@ -1,18 +1,18 @@
 /** Knows what a store holds: from its last listing, and from the reads, puts and deletions since. */
 
-import { AssertionCounter } from '../../../base/assert.js';
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.js';
-import { failureOf, type StoredObject } from '../../object-store/store.js';
-import { coldProblem, contentsOf, lossesOf, objectsOf, type Contents } from '../model/contents.js';
-import { isFormat1, parseObject, type ArchiveObject } from '../model/names.js';
-import { describeCold } from '../model/plan-thaw.js';
-import type { ArchiveStore, Sink, Task } from '../model/ports.js';
-import { VERSION_MARK } from '../model/records.js';
-import { partsOf, runOf, spansName } from '../model/runs.js';
-import { Format1Files } from './format-1.js';
-import { Listing, type FoldedForm } from './listing.js';
-import { isDamage, withReader, type ObjectReader, type Origin } from './object-reader.js';
+import { AssertionCounter } from '../../../base/assert.ts';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.ts';
+import { failureOf, type StoredObject } from '../../object-store/store.ts';
+import { coldProblem, contentsOf, lossesOf, objectsOf, type Contents } from '../model/contents.ts';
+import { isFormat1, parseObject, type ArchiveObject } from '../model/names.ts';
+import { describeCold } from '../model/plan-thaw.ts';
+import type { ArchiveStore, Sink, Task } from '../model/ports.ts';
+import { VERSION_MARK } from '../model/records.ts';
+import { partsOf, runOf, spansName } from '../model/runs.ts';
+import { Format1Files } from './format-1.ts';
+import { Listing, type FoldedForm } from './listing.ts';
+import { isDamage, withReader, type ObjectReader, type Origin } from './object-reader.ts';
 
 /** A damaged header looks like a wrong key, so this many objects must reject the key. */
 const KEY_ATTEMPTS = 3;

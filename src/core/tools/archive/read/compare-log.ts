@@ -1,11 +1,11 @@
 /** Compares the log of a surviving node with the latest range of an archive (Y17). */
 
-import { crc32 } from '../../../base/codec/checksum.js';
-import { compareSurvivor, type Comparison, type SurvivorLog } from '../model/compare-survivor.js';
-import { latestPlace } from '../model/plan-restore.js';
-import type { Task } from '../model/ports.js';
-import type { Catalog } from './catalog.js';
-import { readEntries } from './read-entries.js';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { compareSurvivor, type Comparison, type SurvivorLog } from '../model/compare-survivor.ts';
+import { latestPlace } from '../model/plan-restore.ts';
+import type { Task } from '../model/ports.ts';
+import type { Catalog } from './catalog.ts';
+import { readEntries } from './read-entries.ts';
 
 /**
  * Reads only the entries that the node has too. Without `end`, which must be that of the last range,

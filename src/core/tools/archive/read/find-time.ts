@@ -3,16 +3,16 @@
  * to be damaged ends a search early, so the caller must search again if the catalog has changed.
  */
 
-import { wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
-import { AGREEMENT_MS, type ClockStep, type Reading } from '../model/clocks.js';
-import { byEnd, type Contents } from '../model/contents.js';
-import { isFormat1, type LogObject } from '../model/names.js';
-import type { Place } from '../model/plan-restore.js';
-import { findReplaced } from '../model/plan-upkeep.js';
-import type { Task } from '../model/ports.js';
-import { disputes, fallOf, isHeldStamp, type Position } from '../model/position.js';
-import type { Catalog } from './catalog.js';
-import { scanLog } from './read-entries.js';
+import { wallTimeOf } from '../../../logic/kv/operations/command-codec.ts';
+import { AGREEMENT_MS, type ClockStep, type Reading } from '../model/clocks.ts';
+import { byEnd, type Contents } from '../model/contents.ts';
+import { isFormat1, type LogObject } from '../model/names.ts';
+import type { Place } from '../model/plan-restore.ts';
+import { findReplaced } from '../model/plan-upkeep.ts';
+import type { Task } from '../model/ports.ts';
+import { disputes, fallOf, isHeldStamp, type Position } from '../model/position.ts';
+import type { Catalog } from './catalog.ts';
+import { scanLog } from './read-entries.ts';
 
 /** The objects of one history between two changes of a clock. Neither clock falls within them. */
 export type Era = readonly LogObject[];

@@ -3,14 +3,14 @@
  * rest comes from the end files, the heads of the snapshots, and the log files that are incomplete.
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.js';
-import type { StoredObject } from '../../object-store/store.js';
-import { formatTime } from '../model/contents.js';
-import { digitsOf, FORMAT_1_HISTORY, type LogObject, type SnapshotObject } from '../model/names.js';
-import type { Task } from '../model/ports.js';
-import { decodeFirst, LOG_END_1, type LogEnd } from '../model/records.js';
-import { isDamage, withReader, type ObjectReader, type Origin } from './object-reader.js';
+import { reasonOf } from '../../../base/errors.ts';
+import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.ts';
+import type { StoredObject } from '../../object-store/store.ts';
+import { formatTime } from '../model/contents.ts';
+import { digitsOf, FORMAT_1_HISTORY, type LogObject, type SnapshotObject } from '../model/names.ts';
+import type { Task } from '../model/ports.ts';
+import { decodeFirst, LOG_END_1, type LogEnd } from '../model/records.ts';
+import { isDamage, withReader, type ObjectReader, type Origin } from './object-reader.ts';
 
 export class Format1Files {
   readonly snapshots: SnapshotObject[] = [];

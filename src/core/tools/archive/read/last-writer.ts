@@ -1,9 +1,9 @@
 /** Reads who has written an archive last, which the content of its retention record says (Y68). */
 
-import { errorIdOf } from '../../../base/errors.js';
-import { keepRecordName, keepRecordsIn } from '../model/names.js';
-import type { Task } from '../model/ports.js';
-import type { Catalog } from './catalog.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import { keepRecordName, keepRecordsIn } from '../model/names.ts';
+import type { Task } from '../model/ports.ts';
+import type { Catalog } from './catalog.ts';
 
 export function keepRecordText(keepMs: number, writer: string | undefined): string {
   const second = writer === undefined ? '' : `Its writer is ${writer}\n`;

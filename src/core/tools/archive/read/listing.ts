@@ -1,7 +1,7 @@
 /** Collects one listing of a store as it arrives, without holding every name in memory. */
 
-import { byName, type StoredObject } from '../../object-store/store.js';
-import { isLeaseName, parseObject, type ArchiveObject, type LogObject } from '../model/names.js';
+import { byName, type StoredObject } from '../../object-store/store.ts';
+import { isLeaseName, parseObject, type ArchiveObject, type LogObject } from '../model/names.ts';
 import {
   continuesRun,
   countParts,
@@ -11,7 +11,7 @@ import {
   partsOf,
   runOf,
   spansName,
-} from '../model/runs.js';
+} from '../model/runs.ts';
 
 /** An archive that is merged has fewer small objects than this, and about this many merged ones a day. */
 const UNFOLDED_COUNT = { plain: 2_000, merged: 300 };

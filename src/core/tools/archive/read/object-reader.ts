@@ -1,19 +1,19 @@
 /** Reads one object as a stream, and checks it. Only a record or a chunk is in memory at a time. */
 
-import { errorIdOf, type OmnikvError } from '../../../base/errors.js';
-import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
-import { unpackEntries } from '../../../logic/wire/packed-entries.js';
+import { errorIdOf, type OmnikvError } from '../../../base/errors.ts';
+import { unsupportedFormat } from '../../../io/storage/format/storage-errors.ts';
+import { unpackEntries } from '../../../logic/wire/packed-entries.ts';
 import {
   CHUNK_HEADER_BYTES,
   readChunkHeader,
   SnapshotDecoder,
   type SnapshotPart,
-} from '../../../logic/wire/snapshot-codec.js';
-import { failureOf } from '../../object-store/store.js';
-import { isFormat1, type ArchiveObject, type LogObject } from '../model/names.js';
-import { damaged } from '../model/plan-restore.js';
-import type { ArchiveStore, Source, Task } from '../model/ports.js';
-import { positionAt, type Position } from '../model/position.js';
+} from '../../../logic/wire/snapshot-codec.ts';
+import { failureOf } from '../../object-store/store.ts';
+import { isFormat1, type ArchiveObject, type LogObject } from '../model/names.ts';
+import { damaged } from '../model/plan-restore.ts';
+import type { ArchiveStore, Source, Task } from '../model/ports.ts';
+import { positionAt, type Position } from '../model/position.ts';
 import {
   bodyBytesOf,
   decodeBlock,
@@ -23,7 +23,7 @@ import {
   LOG_HEAD_1,
   RECORD_HEADER_BYTES,
   type Block,
-} from '../model/records.js';
+} from '../model/records.ts';
 
 /** The first object that is read sets `clusterId`, and all others must agree. */
 export interface Origin {

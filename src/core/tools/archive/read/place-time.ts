@@ -5,19 +5,19 @@
  * that either clock suggests is a candidate, and no write may lie between the candidates.
  */
 
-import { advice, again, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { formatDuration } from '../../../base/text.js';
-import { mayChangeData } from '../model/changes-data.js';
+import { advice, again, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { formatDuration } from '../../../base/text.ts';
+import { mayChangeData } from '../model/changes-data.ts';
 import {
   AGREEMENT_MS,
   areClose,
   clocksAgree,
   describeLead,
   type Reading,
-} from '../model/clocks.js';
-import { formatTime, historiesOf, type Contents } from '../model/contents.js';
-import { numberOf } from '../model/names.js';
+} from '../model/clocks.ts';
+import { formatTime, historiesOf, type Contents } from '../model/contents.ts';
+import { numberOf } from '../model/names.ts';
 import {
   againBefore,
   inHistory,
@@ -27,9 +27,9 @@ import {
   rangeAt,
   type Moment,
   type Place,
-} from '../model/plan-restore.js';
-import type { Task } from '../model/ports.js';
-import type { Catalog } from './catalog.js';
+} from '../model/plan-restore.ts';
+import type { Task } from '../model/ports.ts';
+import type { Catalog } from './catalog.ts';
 import {
   erasOf,
   findClockSteps,
@@ -38,8 +38,8 @@ import {
   type Candidate,
   type Crossing,
   type Era,
-} from './find-time.js';
-import { scanLog } from './read-entries.js';
+} from './find-time.ts';
+import { scanLog } from './read-entries.ts';
 
 type At = Extract<Moment, { kind: 'at' }>;
 

@@ -1,14 +1,14 @@
 /** Reads the entries of a history across its objects. */
 
-import { advice } from '../../../base/advice/index.js';
-import { assertRule } from '../../../base/assert.js';
-import type { Reading } from '../model/clocks.js';
-import { isFormat1, type LogObject } from '../model/names.js';
-import { againBefore, damaged, logFor, outside, type Place } from '../model/plan-restore.js';
-import type { Task } from '../model/ports.js';
-import { isSameLog, pass, passReading, type Position } from '../model/position.js';
-import { partsOf } from '../model/runs.js';
-import type { Catalog } from './catalog.js';
+import { advice } from '../../../base/advice/index.ts';
+import { assertRule } from '../../../base/assert.ts';
+import type { Reading } from '../model/clocks.ts';
+import { isFormat1, type LogObject } from '../model/names.ts';
+import { againBefore, damaged, logFor, outside, type Place } from '../model/plan-restore.ts';
+import type { Task } from '../model/ports.ts';
+import { isSameLog, pass, passReading, type Position } from '../model/position.ts';
+import { partsOf } from '../model/runs.ts';
+import type { Catalog } from './catalog.ts';
 
 /**
  * Sees the position before each entry, and without an entry at the end of each block, before that

@@ -1,12 +1,12 @@
 /** Rebuilds a state from a snapshot of an archive and the entries after it. */
 
-import { assertRule } from '../../../base/assert.js';
-import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import type { Command } from '../../../logic/kv/operations/command.js';
-import { decodeCommand, wallTimeOf } from '../../../logic/kv/operations/command-codec.js';
-import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.js';
-import type { SnapshotObject } from '../model/names.js';
+import { assertRule } from '../../../base/assert.ts';
+import { unsupportedFormat } from '../../../io/storage/format/storage-errors.ts';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import type { Command } from '../../../logic/kv/operations/command.ts';
+import { decodeCommand, wallTimeOf } from '../../../logic/kv/operations/command-codec.ts';
+import { SnapshotDecoder } from '../../../logic/wire/snapshot-codec.ts';
+import type { SnapshotObject } from '../model/names.ts';
 import {
   inHistory,
   latestPlace,
@@ -15,13 +15,13 @@ import {
   snapshotFor,
   type Moment,
   type Place,
-} from '../model/plan-restore.js';
-import type { Task } from '../model/ports.js';
-import { isHeldStamp } from '../model/position.js';
-import type { Catalog } from './catalog.js';
-import type { ObjectReader } from './object-reader.js';
-import { placeTime } from './place-time.js';
-import { readEntries } from './read-entries.js';
+} from '../model/plan-restore.ts';
+import type { Task } from '../model/ports.ts';
+import { isHeldStamp } from '../model/position.ts';
+import type { Catalog } from './catalog.ts';
+import type { ObjectReader } from './object-reader.ts';
+import { placeTime } from './place-time.ts';
+import { readEntries } from './read-entries.ts';
 
 /** Throws OMNIKV_NOT_ARCHIVED, OMNIKV_CORRUPT_DATA, or an error of the store. */
 export function* replayMoment(catalog: Catalog, moment: Moment): Task<Replay> {

@@ -1,20 +1,20 @@
 /** Finds the entries of an archive that changed one key, or a whole database. */
 
-import { bytesOfText } from '../../../base/codec/byte-string.js';
-import { CommandParts } from '../../../logic/kv/command-parts.js';
-import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import { readEffects } from '../../../logic/kv/redis/effect-codec.js';
-import { flusherOf, type Flusher } from '../../../logic/kv/redis/flush-note.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import { collectionOfContent } from '../../../logic/kv/redis/model/values.js';
-import { keptNoteOf } from '../../../logic/kv/redis/replacement.js';
-import { NO_OBSERVER } from '../../../logic/kv/state-observer.js';
-import { numberOf } from '../model/names.js';
-import { inHistory, latestPlace, type Place } from '../model/plan-restore.js';
-import type { Task } from '../model/ports.js';
-import type { Catalog } from './catalog.js';
-import { readEntries } from './read-entries.js';
-import { commandOf, replayTo, type Replay } from './replay.js';
+import { bytesOfText } from '../../../base/codec/byte-string.ts';
+import { CommandParts } from '../../../logic/kv/command-parts.ts';
+import { REDIS_DATABASES, REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import { readEffects } from '../../../logic/kv/redis/effect-codec.ts';
+import { flusherOf, type Flusher } from '../../../logic/kv/redis/flush-note.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import { collectionOfContent } from '../../../logic/kv/redis/model/values.ts';
+import { keptNoteOf } from '../../../logic/kv/redis/replacement.ts';
+import { NO_OBSERVER } from '../../../logic/kv/state-observer.ts';
+import { numberOf } from '../model/names.ts';
+import { inHistory, latestPlace, type Place } from '../model/plan-restore.ts';
+import type { Task } from '../model/ports.ts';
+import type { Catalog } from './catalog.ts';
+import { readEntries } from './read-entries.ts';
+import { commandOf, replayTo, type Replay } from './replay.ts';
 
 export interface Change {
   readonly history: number;

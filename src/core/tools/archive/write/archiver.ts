@@ -5,32 +5,32 @@
  * for another. A new history is therefore followed first, and its snapshot arrives later.
  */
 
-import { assertRule, type AssertionError } from '../../../base/assert.js';
-import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.js';
-import { reasonWithRemedies } from '../../../base/remedies.js';
-import { LOG_PAGE_BYTES, MAX_REPORTED_HISTORIES } from '../../../base/limits.js';
-import { formatBytes } from '../../../base/text.js';
-import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
-import { failureOf } from '../../object-store/store.js';
-import { clocksAgree, describeLead } from '../model/clocks.js';
-import { formatTime, historiesOf, objectsOf, sizeOf } from '../model/contents.js';
+import { assertRule, type AssertionError } from '../../../base/assert.ts';
+import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../base/errors.ts';
+import { reasonWithRemedies } from '../../../base/remedies.ts';
+import { LOG_PAGE_BYTES, MAX_REPORTED_HISTORIES } from '../../../base/limits.ts';
+import { formatBytes } from '../../../base/text.ts';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.ts';
+import { failureOf } from '../../object-store/store.ts';
+import { clocksAgree, describeLead } from '../model/clocks.ts';
+import { formatTime, historiesOf, objectsOf, sizeOf } from '../model/contents.ts';
 import {
   FORMAT_1_HISTORY,
   isArchiveName,
   isFormat1,
   pointersIn,
   type Pointer,
-} from '../model/names.js';
-import { describeCold } from '../model/plan-thaw.js';
-import { firstNeededName } from '../model/plan-upkeep.js';
-import type { Lease, Task } from '../model/ports.js';
-import { encodeFirst, VERSION_MARK } from '../model/records.js';
-import type { Catalog } from '../read/catalog.js';
-import type { Context } from './context.js';
-import { KeyWatch } from './key-watch.js';
-import { LogCopier } from './log-copier.js';
-import { StoreWatch } from './store-watch.js';
-import { reachesEnd, Upkeep } from './upkeep.js';
+} from '../model/names.ts';
+import { describeCold } from '../model/plan-thaw.ts';
+import { firstNeededName } from '../model/plan-upkeep.ts';
+import type { Lease, Task } from '../model/ports.ts';
+import { encodeFirst, VERSION_MARK } from '../model/records.ts';
+import type { Catalog } from '../read/catalog.ts';
+import type { Context } from './context.ts';
+import { KeyWatch } from './key-watch.ts';
+import { LogCopier } from './log-copier.ts';
+import { StoreWatch } from './store-watch.ts';
+import { reachesEnd, Upkeep } from './upkeep.ts';
 
 /** How the message about each kind of problem begins. A report names the first that is unresolved. */
 const TOPICS = {

@@ -3,12 +3,12 @@
  * if that is absent, and another writer may do so after a pause. No two clocks are compared.
  */
 
-import { OmnikvError } from '../../../base/errors.js';
-import { failureOf } from '../../object-store/store.js';
-import { leaseName, leaseNumbers } from '../model/names.js';
-import type { Lease, Task } from '../model/ports.js';
-import { isDamage, withReader } from '../read/object-reader.js';
-import type { Context } from './context.js';
+import { OmnikvError } from '../../../base/errors.ts';
+import { failureOf } from '../../object-store/store.ts';
+import { leaseName, leaseNumbers } from '../model/names.ts';
+import type { Lease, Task } from '../model/ports.ts';
+import { isDamage, withReader } from '../read/object-reader.ts';
+import type { Context } from './context.ts';
 
 /** As long as a writer's id. */
 const RELEASED = 'released';

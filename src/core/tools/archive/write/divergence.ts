@@ -1,15 +1,15 @@
 /** Describes the archived entries that a cluster lacks, because it is an older or a rival copy (Y71). */
 
-import { advice, omnikv } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { printableLine } from '../../../base/text.js';
-import { byEnd, formatTime } from '../model/contents.js';
-import type { LogObject } from '../model/names.js';
-import type { Task } from '../model/ports.js';
-import type { Position, Tail } from '../model/position.js';
-import type { Catalog } from '../read/catalog.js';
-import { lastWriterOf } from '../read/last-writer.js';
-import { scanLog } from '../read/read-entries.js';
+import { advice, omnikv } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { printableLine } from '../../../base/text.ts';
+import { byEnd, formatTime } from '../model/contents.ts';
+import type { LogObject } from '../model/names.ts';
+import type { Task } from '../model/ports.ts';
+import type { Position, Tail } from '../model/position.ts';
+import type { Catalog } from '../read/catalog.ts';
+import { lastWriterOf } from '../read/last-writer.ts';
+import { scanLog } from '../read/read-entries.ts';
 
 export interface Divergence {
   /** A lower bound, because the nodes may no longer have the entries at which the two logs part. */

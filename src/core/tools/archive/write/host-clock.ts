@@ -3,8 +3,8 @@
  * shares the leader's clock, so a later correction is the only sign that both were wrong (Y22).
  */
 
-import { AGREEMENT_MS, type ClockStep } from '../model/clocks.js';
-import type { Host } from '../model/ports.js';
+import { AGREEMENT_MS, type ClockStep } from '../model/clocks.ts';
+import type { Host } from '../model/ports.ts';
 
 export class HostClock {
   /** The steps that the caller has not removed yet, oldest first. */

@@ -5,15 +5,15 @@
  * changed while no archiver ran, and for a rotation that was interrupted.
  */
 
-import { errorIdOf } from '../../../base/errors.js';
-import { reasonWithRemedies } from '../../../base/remedies.js';
-import { failureOf } from '../../object-store/store.js';
-import { byPlace, formatTime, objectsOf } from '../model/contents.js';
-import type { ArchiveObject, SnapshotObject } from '../model/names.js';
-import type { ArchiveKeys, Task } from '../model/ports.js';
-import { partsOf } from '../model/runs.js';
-import type { ArchiveEvent, Context } from './context.js';
-import { neededForLatest } from './upkeep.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import { reasonWithRemedies } from '../../../base/remedies.ts';
+import { failureOf } from '../../object-store/store.ts';
+import { byPlace, formatTime, objectsOf } from '../model/contents.ts';
+import type { ArchiveObject, SnapshotObject } from '../model/names.ts';
+import type { ArchiveKeys, Task } from '../model/ports.ts';
+import { partsOf } from '../model/runs.ts';
+import type { ArchiveEvent, Context } from './context.ts';
+import { neededForLatest } from './upkeep.ts';
 
 export class KeyWatch {
   /** Set while an identity of the file cannot restore the latest state. */

@@ -1,10 +1,10 @@
 /** Collects the entries of one history into log objects. */
 
-import { assertRule } from '../../../base/assert.js';
-import { LOG_PAGE_BYTES } from '../../../base/limits.js';
-import { packEntries } from '../../../logic/wire/packed-entries.js';
-import { mayChangeData } from '../model/changes-data.js';
-import { AGREEMENT_MS, clocksAgree, type ClockStep, type Reading } from '../model/clocks.js';
+import { assertRule } from '../../../base/assert.ts';
+import { LOG_PAGE_BYTES } from '../../../base/limits.ts';
+import { packEntries } from '../../../logic/wire/packed-entries.ts';
+import { mayChangeData } from '../model/changes-data.ts';
+import { AGREEMENT_MS, clocksAgree, type ClockStep, type Reading } from '../model/clocks.ts';
 import {
   beginEra,
   CLOCK_TOLERANCE_MS,
@@ -12,8 +12,8 @@ import {
   pass,
   passReading,
   type Position,
-} from '../model/position.js';
-import { encodeBlock } from '../model/records.js';
+} from '../model/position.ts';
+import { encodeBlock } from '../model/records.ts';
 
 /** The clocks are recorded this often without entries, so that no pause looks like an absence. */
 const TIME_RECORD_MS = 1_000;

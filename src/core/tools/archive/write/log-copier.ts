@@ -3,12 +3,12 @@
  * log continues the archived one (Y6), and fails if it can prove the opposite (Y71).
  */
 
-import { assertRule } from '../../../base/assert.js';
-import type { Reading } from '../model/clocks.js';
-import { byEnd, endOf, historiesOf } from '../model/contents.js';
-import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.js';
-import { logFor } from '../model/plan-restore.js';
-import type { LogPage, Task } from '../model/ports.js';
+import { assertRule } from '../../../base/assert.ts';
+import type { Reading } from '../model/clocks.ts';
+import { byEnd, endOf, historiesOf } from '../model/contents.ts';
+import { FORMAT_1_HISTORY, historyAfter, nameOf, numberOf } from '../model/names.ts';
+import { logFor } from '../model/plan-restore.ts';
+import type { LogPage, Task } from '../model/ports.ts';
 import {
   CLOCK_TOLERANCE_MS,
   isSameLog,
@@ -17,13 +17,13 @@ import {
   positionAt,
   type Position,
   type Tail,
-} from '../model/position.js';
-import { encodeFirst, LOG_HEAD } from '../model/records.js';
-import { scanLog } from '../read/read-entries.js';
-import type { Context, GapCause } from './context.js';
-import { archiveDiffers, measureDivergence } from './divergence.js';
-import { HostClock } from './host-clock.js';
-import { LogBuffer } from './log-buffer.js';
+} from '../model/position.ts';
+import { encodeFirst, LOG_HEAD } from '../model/records.ts';
+import { scanLog } from '../read/read-entries.ts';
+import type { Context, GapCause } from './context.ts';
+import { archiveDiffers, measureDivergence } from './divergence.ts';
+import { HostClock } from './host-clock.ts';
+import { LogBuffer } from './log-buffer.ts';
 
 /** An object is closed at this size before compression, which bounds the archiver's memory. */
 const MAX_OBJECT_BYTES = 8 * 2 ** 20;

@@ -6,12 +6,12 @@
  * with --keep (Y26).
  */
 
-import { lastTimeOf, lossesOf, objectsOf } from '../model/contents.js';
-import { GapCounter } from '../model/gap-counter.js';
-import { firstNeededName } from '../model/plan-upkeep.js';
-import type { Task } from '../model/ports.js';
-import { countParts } from '../model/runs.js';
-import type { Context } from './context.js';
+import { lastTimeOf, lossesOf, objectsOf } from '../model/contents.ts';
+import { GapCounter } from '../model/gap-counter.ts';
+import { firstNeededName } from '../model/plan-upkeep.ts';
+import type { Task } from '../model/ports.ts';
+import { countParts } from '../model/runs.ts';
+import type { Context } from './context.ts';
 
 const PAGE_LENGTH = 1_000;
 

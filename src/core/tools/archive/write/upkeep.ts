@@ -1,22 +1,22 @@
 /** The archiver's slow work: it adds snapshots, merges and deletes objects, and reads them back. */
 
-import { assertRule } from '../../../base/assert.js';
-import { endOf, objectsOf, sizeOf, type Contents } from '../model/contents.js';
-import { nameOf, type ArchiveObject, type LogObject, type SnapshotObject } from '../model/names.js';
-import { damaged } from '../model/plan-restore.js';
+import { assertRule } from '../../../base/assert.ts';
+import { endOf, objectsOf, sizeOf, type Contents } from '../model/contents.ts';
+import { nameOf, type ArchiveObject, type LogObject, type SnapshotObject } from '../model/names.ts';
+import { damaged } from '../model/plan-restore.ts';
 import {
   findReplaced,
   isSnapshotDue,
   planMerge,
   planPrune,
   type Pruning,
-} from '../model/plan-upkeep.js';
-import type { Sink, Task } from '../model/ports.js';
-import { isSameLog, pass, type Position } from '../model/position.js';
-import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.js';
-import { countParts, runOf } from '../model/runs.js';
-import type { Context } from './context.js';
-import type { ArchiveHistory } from './log-copier.js';
+} from '../model/plan-upkeep.ts';
+import type { Sink, Task } from '../model/ports.ts';
+import { isSameLog, pass, type Position } from '../model/position.ts';
+import { encodeBlock, encodeFirst, LOG_HEAD } from '../model/records.ts';
+import { countParts, runOf } from '../model/runs.ts';
+import type { Context } from './context.ts';
+import type { ArchiveHistory } from './log-copier.ts';
 
 const MAX_MERGED_BYTES = 256 * 2 ** 20;
 const MIN_MERGED_COUNT = 8;

@@ -7,8 +7,8 @@
  * its call, or never (C4). Every key starts without a value.
  */
 
-import type { Value } from '../../../logic/kv/model/value.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
+import type { Value } from '../../../logic/kv/model/value.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
 
 /**
  * The operations of format version 1, which the search for a valid order (order-search.ts) handles

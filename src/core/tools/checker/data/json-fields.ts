@@ -5,8 +5,8 @@
  * operation into one with an unknown outcome.
  */
 
-import { bytesOfHex } from '../../../base/bytes.js';
-import type { Value } from '../../../logic/kv/model/value.js';
+import { bytesOfHex } from '../../../base/bytes.ts';
+import type { Value } from '../../../logic/kv/model/value.ts';
 
 const MAX_NUMBER = 2n ** 64n - 1n;
 

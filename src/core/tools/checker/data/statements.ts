@@ -1,4 +1,4 @@
-import type { HistoryOperation, HistoryStatement } from './history.js';
+import type { HistoryOperation, HistoryStatement } from './history.ts';
 
 /** Splits an operation into single-key statements. */
 export function statementsOf(operation: HistoryOperation): readonly HistoryStatement[] {

@@ -3,8 +3,8 @@
  * that the key has no value.
  */
 
-import { unreachable } from '../../../base/assert.js';
-import type { Value } from '../../../logic/kv/model/value.js';
+import { unreachable } from '../../../base/assert.ts';
+import type { Value } from '../../../logic/kv/model/value.ts';
 
 /** The state of a key: an index into the table of its values. */
 export type State = number;

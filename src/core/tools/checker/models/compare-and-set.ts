@@ -1,6 +1,6 @@
 /** The checker's model of compareAndSet. Values must be equal in both kind and content. */
 
-import { ILLEGAL, NEVER, matcherOfActual, type Model, type OperationOf } from './model.js';
+import { ILLEGAL, NEVER, matcherOfActual, type Model, type OperationOf } from './model.ts';
 
 export const compareAndSet: Model<OperationOf<'compareAndSet'>> = {
   answers: ['swapped', 'conditionFailed'],

@@ -1,7 +1,7 @@
 /** The checker's model of a single-key delete. */
 
-import { ABSENT } from '../data/value-table.js';
-import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
+import { ABSENT } from '../data/value-table.ts';
+import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.ts';
 
 export const deletion: Model<OperationOf<'delete'>> = {
   answers: ['deleted'],

@@ -1,6 +1,6 @@
 /** The checker's model of get. */
 
-import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
+import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.ts';
 
 export const get: Model<OperationOf<'get'>> = {
   answers: ['value'],

@@ -1,7 +1,7 @@
 /** The checker's model of increment. A key without a value counts as 0. */
 
-import type { State } from '../data/value-table.js';
-import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.js';
+import type { State } from '../data/value-table.ts';
+import { ILLEGAL, NEVER, type Model, type OperationOf } from './model.ts';
 
 const MAX_NUMBER = 2n ** 64n - 1n;
 

@@ -4,17 +4,17 @@
  * order.
  */
 
-import type { BasicOperation, HistoryOperation } from '../data/history.js';
-import { ABSENT, type State, type ValueTable } from '../data/value-table.js';
-import { compareAndSet } from './compare-and-set.js';
-import { deletion } from './delete.js';
-import { get } from './get.js';
-import { increment } from './increment.js';
-import type { Model, NeededStates, OperationOf, Result } from './model.js';
-import { put } from './put.js';
+import type { BasicOperation, HistoryOperation } from '../data/history.ts';
+import { ABSENT, type State, type ValueTable } from '../data/value-table.ts';
+import { compareAndSet } from './compare-and-set.ts';
+import { deletion } from './delete.ts';
+import { get } from './get.ts';
+import { increment } from './increment.ts';
+import type { Model, NeededStates, OperationOf, Result } from './model.ts';
+import { put } from './put.ts';
 
-export type { NeededStates, Step } from './model.js';
-export { ILLEGAL } from './model.js';
+export type { NeededStates, Step } from './model.ts';
+export { ILLEGAL } from './model.ts';
 
 export const MODELS: { readonly [K in BasicOperation['kind']]: Model<OperationOf<K>> } = {
   put,

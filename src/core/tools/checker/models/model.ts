@@ -7,8 +7,8 @@
  * is legal in every state.
  */
 
-import type { BasicOperation, BasicResult } from '../data/history.js';
-import type { State, ValueTable } from '../data/value-table.js';
+import type { BasicOperation, BasicResult } from '../data/history.ts';
+import type { State, ValueTable } from '../data/value-table.ts';
 
 export const ILLEGAL: State = -1;
 

@@ -4,8 +4,8 @@
  * value.
  */
 
-import { ABSENT } from '../data/value-table.js';
-import { ILLEGAL, NEVER, matcherOfActual, type Model, type OperationOf } from './model.js';
+import { ABSENT } from '../data/value-table.ts';
+import { ILLEGAL, NEVER, matcherOfActual, type Model, type OperationOf } from './model.ts';
 
 export const put: Model<OperationOf<'put'>> = {
   answers: ['stored', 'conditionFailed'],

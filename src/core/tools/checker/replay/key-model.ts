@@ -4,9 +4,9 @@
  * store.
  */
 
-import type { Value } from '../../../logic/kv/model/value.js';
-import type { Conditions, HeldValue, HistoryStatement, StatementResult } from '../data/history.js';
-import { nameOf } from '../data/value-table.js';
+import type { Value } from '../../../logic/kv/model/value.ts';
+import type { Conditions, HeldValue, HistoryStatement, StatementResult } from '../data/history.ts';
+import { nameOf } from '../data/value-table.ts';
 
 const MAX_NUMBER = 2n ** 64n - 1n;
 const MAX_SIGNED = 2n ** 63n - 1n;

@@ -8,12 +8,12 @@
  * that only it can have written, because a key's version is the log index of its write.
  */
 
-import type { HeldValue, HistoryEntry, Verdict } from '../data/history.js';
-import { addTo, statementsOf } from '../data/statements.js';
-import { nameOf } from '../data/value-table.js';
-import type { StepBudget } from '../data/step-budget.js';
-import { mayChange, spelledNumber, writtenBy, type Step } from './key-model.js';
-import { replayKey, type Access } from './replay-key.js';
+import type { HeldValue, HistoryEntry, Verdict } from '../data/history.ts';
+import { addTo, statementsOf } from '../data/statements.ts';
+import { nameOf } from '../data/value-table.ts';
+import type { StepBudget } from '../data/step-budget.ts';
+import { mayChange, spelledNumber, writtenBy, type Step } from './key-model.ts';
+import { replayKey, type Access } from './replay-key.ts';
 
 /** A response showed that a key had this value with some version. */
 interface Sighting {

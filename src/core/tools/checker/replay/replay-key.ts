@@ -10,10 +10,10 @@
  * can excuse a wrong response, but never rejects a right one.
  */
 
-import type { HistoryEntry } from '../data/history.js';
-import type { Value } from '../../../logic/kv/model/value.js';
-import { nameOf, ValueTable } from '../data/value-table.js';
-import type { StepBudget } from '../data/step-budget.js';
+import type { HistoryEntry } from '../data/history.ts';
+import type { Value } from '../../../logic/kv/model/value.ts';
+import { nameOf, ValueTable } from '../data/value-table.ts';
+import type { StepBudget } from '../data/step-budget.ts';
 import {
   applyStep,
   earliestExpiry,
@@ -21,7 +21,7 @@ import {
   writtenBy,
   type KeyState,
   type Step,
-} from './key-model.js';
+} from './key-model.ts';
 
 /**
  * The return of one operation may lead to this many candidates before the key counts as undecided.

@@ -10,22 +10,22 @@
  *   decided.
  */
 
-import { crc32 } from '../../../base/codec/checksum.js';
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
-import { numberOf } from '../../archive/model/names.js';
-import { latestPlace, type Moment } from '../../archive/model/plan-restore.js';
-import type { Task } from '../../archive/model/ports.js';
-import { Catalog } from '../../archive/read/catalog.js';
-import { compareLog } from '../../archive/read/compare-log.js';
-import { placeTime } from '../../archive/read/place-time.js';
-import { replayMoment, replayTo } from '../../archive/read/replay.js';
-import type { ArchiveEvent } from '../../archive/write/context.js';
-import type { Mark } from '../base/marks.js';
-import type { Prng } from '../base/prng.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import { ArchiveWorld, atOnce, type ArchiverPlan, type SimulatedProcess } from './archive-world.js';
-import { StoreClient } from './simulated-store.js';
+import { crc32 } from '../../../base/codec/checksum.ts';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.ts';
+import { numberOf } from '../../archive/model/names.ts';
+import { latestPlace, type Moment } from '../../archive/model/plan-restore.ts';
+import type { Task } from '../../archive/model/ports.ts';
+import { Catalog } from '../../archive/read/catalog.ts';
+import { compareLog } from '../../archive/read/compare-log.ts';
+import { placeTime } from '../../archive/read/place-time.ts';
+import { replayMoment, replayTo } from '../../archive/read/replay.ts';
+import type { ArchiveEvent } from '../../archive/write/context.ts';
+import type { Mark } from '../base/marks.ts';
+import type { Prng } from '../base/prng.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import { ArchiveWorld, atOnce, type ArchiverPlan, type SimulatedProcess } from './archive-world.ts';
+import { StoreClient } from './simulated-store.ts';
 
 const STEP_MS = 100;
 const STEP_COUNT = 120;

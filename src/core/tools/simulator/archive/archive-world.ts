@@ -1,22 +1,22 @@
 /** Runs the real archiver and reader in virtual time. The simulated ports yield a delay in ms. */
 
-import { AssertionCounter } from '../../../base/assert.js';
-import { errorIdOf, type OmnikvError } from '../../../base/errors.js';
-import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.js';
-import { encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import type { ArchiveReport } from '../../../logic/wire/client-messages.js';
-import type { Moment } from '../../archive/model/plan-restore.js';
-import type { Task } from '../../archive/model/ports.js';
-import { Catalog } from '../../archive/read/catalog.js';
-import { replayMoment } from '../../archive/read/replay.js';
-import { Archiver } from '../../archive/write/archiver.js';
-import { BucketLease } from '../../archive/write/bucket-lease.js';
-import type { Context } from '../../archive/write/context.js';
-import { EventQueue } from '../base/event-queue.js';
-import type { Prng } from '../base/prng.js';
-import { checkAssertions } from '../invariants/end.js';
-import { PlayedCluster } from './played-cluster.js';
-import { SimulatedStore, StoreClient } from './simulated-store.js';
+import { AssertionCounter } from '../../../base/assert.ts';
+import { errorIdOf, type OmnikvError } from '../../../base/errors.ts';
+import { LARGE_DATA_LEVEL } from '../../../logic/kv/model/format-constants.ts';
+import { encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import type { ArchiveReport } from '../../../logic/wire/client-messages.ts';
+import type { Moment } from '../../archive/model/plan-restore.ts';
+import type { Task } from '../../archive/model/ports.ts';
+import { Catalog } from '../../archive/read/catalog.ts';
+import { replayMoment } from '../../archive/read/replay.ts';
+import { Archiver } from '../../archive/write/archiver.ts';
+import { BucketLease } from '../../archive/write/bucket-lease.ts';
+import type { Context } from '../../archive/write/context.ts';
+import { EventQueue } from '../base/event-queue.ts';
+import type { Prng } from '../base/prng.ts';
+import { checkAssertions } from '../invariants/end.ts';
+import { PlayedCluster } from './played-cluster.ts';
+import { SimulatedStore, StoreClient } from './simulated-store.ts';
 
 export interface SimulatedProcess {
   isAlive: boolean;

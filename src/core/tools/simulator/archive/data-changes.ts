@@ -3,10 +3,10 @@
  * archive decides the same question from the kinds of the entries (Y23), so this must not share its code.
  */
 
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import type { Command } from '../../../logic/kv/operations/command.js';
-import { SnapshotEncoder } from '../../../logic/wire/snapshot-codec.js';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import type { Command } from '../../../logic/kv/operations/command.ts';
+import { SnapshotEncoder } from '../../../logic/wire/snapshot-codec.ts';
 
 /** Whether a command from `fromIdx` on changes a key or a lock. An expiry is no write. */
 export function hasWriteFrom(commands: readonly Command[], fromIdx: number): boolean {

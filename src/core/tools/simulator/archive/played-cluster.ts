@@ -3,17 +3,17 @@
  * its own. Unlike the simulated nodes, it can go back to older disks, which breaks their invariants.
  */
 
-import { assert } from '../../../base/assert.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import type { Command } from '../../../logic/kv/operations/command.js';
-import { decodeCommand, encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { SnapshotEncoder } from '../../../logic/wire/snapshot-codec.js';
-import type { LogPage, Task } from '../../archive/model/ports.js';
-import type { EventQueue } from '../base/event-queue.js';
-import type { Prng } from '../base/prng.js';
-import { FIRST_WALL_MS } from '../node/host-clocks.js';
-import { hasWriteFrom } from './data-changes.js';
+import { assert } from '../../../base/assert.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import type { Command } from '../../../logic/kv/operations/command.ts';
+import { decodeCommand, encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { SnapshotEncoder } from '../../../logic/wire/snapshot-codec.ts';
+import type { LogPage, Task } from '../../archive/model/ports.ts';
+import type { EventQueue } from '../base/event-queue.ts';
+import type { Prng } from '../base/prng.ts';
+import { FIRST_WALL_MS } from '../node/host-clocks.ts';
+import { hasWriteFrom } from './data-changes.ts';
 
 const PLAYED_COUNT = 100;
 const KEY_COUNT = 30;

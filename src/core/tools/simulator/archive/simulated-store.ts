@@ -1,9 +1,9 @@
 /** An object store in memory, whose calls take time, fail, and may have an effect although they fail. */
 
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import type { ArchiveStore, Sink, Source, Task } from '../../archive/model/ports.js';
-import { alreadyExists, byName, StoreError, type StoredObject } from '../../object-store/store.js';
-import type { Prng } from '../base/prng.js';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import type { ArchiveStore, Sink, Source, Task } from '../../archive/model/ports.ts';
+import { alreadyExists, byName, StoreError, type StoredObject } from '../../object-store/store.ts';
+import type { Prng } from '../base/prng.ts';
 
 const CHUNK_BYTES = 4_096;
 const PAGE_LENGTH = 1_000;

@@ -1,13 +1,13 @@
 /** Formats a protocol message or a client frame as one line of the trace. */
 
-import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { LogSlice, Message } from '../../../logic/omnipaxos/model/messages.js';
+import { formatBallot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { LogSlice, Message } from '../../../logic/omnipaxos/model/messages.ts';
 import type {
   ClientRequest,
   ClientRequestBody,
   ServerReply,
   ServerReplyBody,
-} from '../../../logic/wire/index.js';
+} from '../../../logic/wire/index.ts';
 
 export function describeMessage<T>({ body }: Message<T>, ballotText = formatBallot): string {
   switch (body.kind) {

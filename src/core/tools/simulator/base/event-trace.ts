@@ -6,7 +6,7 @@
  * have the same hash (A1). Descriptions are built only if there is an `onLine` listener.
  */
 
-import type { EventQueue } from './event-queue.js';
+import type { EventQueue } from './event-queue.ts';
 
 export const TRACE_EVENT = {
   send: 1,

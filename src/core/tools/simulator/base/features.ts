@@ -4,7 +4,7 @@
  * needs certain features names them instead.
  */
 
-import type { Prng } from './prng.js';
+import type { Prng } from './prng.ts';
 
 /** The share of the runs that draw each feature. The README describes the features. */
 const SHARES = {

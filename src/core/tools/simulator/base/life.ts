@@ -7,8 +7,8 @@
  * with its timers, while the host is suspended.
  */
 
-import type { Clock, Scheduler, Timer } from '../../../io/platform/ports/index.js';
-import type { EventQueue } from './event-queue.js';
+import type { Clock, Scheduler, Timer } from '../../../io/platform/ports/index.ts';
+import type { EventQueue } from './event-queue.ts';
 
 export interface LifeOptions {
   readonly queue: EventQueue;

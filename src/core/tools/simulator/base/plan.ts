@@ -7,12 +7,12 @@
  * stream.
  */
 
-import { WATCH_RESPONSE_BYTES } from '../../../base/limits.js';
-import { MiB } from '../../../base/limits/units.js';
-import type { FlexibleQuorum } from '../../../base/membership.js';
-import type { SnapshotDistances } from '../../../runtime/replica/snapshot/snapshotter.js';
-import type { Feature } from './features.js';
-import type { Prng } from './prng.js';
+import { WATCH_RESPONSE_BYTES } from '../../../base/limits.ts';
+import { MiB } from '../../../base/limits/units.ts';
+import type { FlexibleQuorum } from '../../../base/membership.ts';
+import type { SnapshotDistances } from '../../../runtime/replica/snapshot/snapshotter.ts';
+import type { Feature } from './features.ts';
+import type { Prng } from './prng.ts';
 
 export type RunPlan = Readonly<ReturnType<typeof drawFaultyRun>>;
 export type ClusterPlan = Readonly<ReturnType<typeof drawCluster>>;

@@ -6,7 +6,7 @@
  * all client connections share one.
  */
 
-import type { Random } from '../../../io/platform/ports/index.js';
+import type { Random } from '../../../io/platform/ports/index.ts';
 
 export class Prng {
   readonly seed: string;

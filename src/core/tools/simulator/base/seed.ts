@@ -1,6 +1,6 @@
 /** A seed has 64 bits. It is parsed from decimal or 0x…, and printed as 0x and 16 hex digits. */
 
-import { Prng } from './prng.js';
+import { Prng } from './prng.ts';
 
 const MAX_SEED = 2n ** 64n - 1n;
 

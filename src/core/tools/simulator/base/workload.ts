@@ -1,5 +1,5 @@
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import type { Prng } from './prng.js';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import type { Prng } from './prng.ts';
 
 /** Creates a replica's state machine. `replica` names the replica in a report. */
 export type NewStateMachine = (replica: string) => KvStateMachine;

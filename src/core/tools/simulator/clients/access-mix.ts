@@ -4,9 +4,9 @@
  * them, and repeat what another has already done.
  */
 
-import type { Offer } from '../../../logic/kv/model/access.js';
-import type { AccessChange } from '../../../logic/kv/operations/access.js';
-import type { Prng } from '../base/prng.js';
+import type { Offer } from '../../../logic/kv/model/access.ts';
+import type { AccessChange } from '../../../logic/kv/operations/access.ts';
+import type { Prng } from '../base/prng.ts';
 
 const IDS = ['0', '1', '2', '3'].map((digit) => digit.repeat(16));
 const KEY_HASHES = ['a', 'b'].map((digit) => digit.repeat(64));

@@ -7,29 +7,29 @@
  * that histories leave out quota and access changes, and the calls of a user's machine.
  */
 
-import { assert } from '../../../base/assert.js';
-import { recordCall, type HistoryRecorder, type RecordedCall } from '../../checker/index.js';
-import type { CallbackClient } from '../../../runtime/client/callback-client.js';
-import type { Settle } from '../../../runtime/client/exchanges/exchange.js';
+import { assert } from '../../../base/assert.ts';
+import { recordCall, type HistoryRecorder, type RecordedCall } from '../../checker/index.ts';
+import type { CallbackClient } from '../../../runtime/client/callback-client.ts';
+import type { Settle } from '../../../runtime/client/exchanges/exchange.ts';
 import {
   errorIdOf,
   UnknownOutcomeError,
   type ErrorId,
   type OmnikvError,
-} from '../../../base/errors.js';
-import type { OperationReply } from '../../../logic/kv/operations/command.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { Life } from '../base/life.js';
-import type { Prng } from '../base/prng.js';
-import type { ClientPlan } from './client-plan.js';
+} from '../../../base/errors.ts';
+import type { OperationReply } from '../../../logic/kv/operations/command.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import type { Life } from '../base/life.ts';
+import type { Prng } from '../base/prng.ts';
+import type { ClientPlan } from './client-plan.ts';
 import {
   OperationMix,
   read,
   type ClientOperation,
   type ClientResponse,
   type Mix,
-} from './operation-mix.js';
+} from './operation-mix.ts';
 
 export interface CallerOptions {
   /** Identifies the caller in the history. Ids are unique across all clients. */

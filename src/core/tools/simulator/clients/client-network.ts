@@ -3,18 +3,18 @@
  * which it opens connections. These may break at random.
  */
 
-import type { Connector } from '../../../runtime/client/dispatch/connector.js';
-import { CLIENT_HIGH_WATER_BYTES } from '../../../base/limits.js';
-import type { ReceivedRequest, ServerReplyBody } from '../../../logic/wire/index.js';
-import { describeClientFrame } from '../base/describe-message.js';
-import type { EventQueue } from '../base/event-queue.js';
-import { checksumOf, type EventTrace } from '../base/event-trace.js';
-import type { Life } from '../base/life.js';
-import type { RunPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import { bottleneckBetween, type HostLink } from '../network/host-link.js';
-import type { SimulatedNode } from '../node/simulated-node.js';
-import { SimulatedConnection } from './simulated-connection.js';
+import type { Connector } from '../../../runtime/client/dispatch/connector.ts';
+import { CLIENT_HIGH_WATER_BYTES } from '../../../base/limits.ts';
+import type { ReceivedRequest, ServerReplyBody } from '../../../logic/wire/index.ts';
+import { describeClientFrame } from '../base/describe-message.ts';
+import type { EventQueue } from '../base/event-queue.ts';
+import { checksumOf, type EventTrace } from '../base/event-trace.ts';
+import type { Life } from '../base/life.ts';
+import type { RunPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import { bottleneckBetween, type HostLink } from '../network/host-link.ts';
+import type { SimulatedNode } from '../node/simulated-node.ts';
+import { SimulatedConnection } from './simulated-connection.ts';
 
 export interface ClientNetworkOptions {
   readonly queue: EventQueue;

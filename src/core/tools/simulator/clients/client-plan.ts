@@ -5,7 +5,7 @@
  * short deadlines run alongside clients that retry for seconds.
  */
 
-import type { Prng } from '../base/prng.js';
+import type { Prng } from '../base/prng.ts';
 
 export type Call = 'get' | 'put' | 'putIfAbsent' | 'delete' | 'increment' | 'compareAndSet';
 

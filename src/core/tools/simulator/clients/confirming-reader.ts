@@ -6,15 +6,15 @@
  * confirmations lead to a stale answer, so the reader also checks the quorum itself (invariant 61).
  */
 
-import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.js';
-import { decodeResults } from '../../../logic/redis-commands/batch/results.js';
-import { ConfirmedReads } from '../../../runtime/client/reads/confirmed-reads.js';
-import type { MarkCounter } from '../base/marks.js';
-import type { Prng } from '../base/prng.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { Invariants } from '../invariants/invariants.js';
-import type { ReadQuorumCheck } from '../invariants/read-quorums.js';
-import type { Actor, ClientProcess } from './simulated-client.js';
+import { encodeBatch, ownUnit } from '../../../logic/redis-commands/batch/batch.ts';
+import { decodeResults } from '../../../logic/redis-commands/batch/results.ts';
+import { ConfirmedReads } from '../../../runtime/client/reads/confirmed-reads.ts';
+import type { MarkCounter } from '../base/marks.ts';
+import type { Prng } from '../base/prng.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import type { Invariants } from '../invariants/invariants.ts';
+import type { ReadQuorumCheck } from '../invariants/read-quorums.ts';
+import type { Actor, ClientProcess } from './simulated-client.ts';
 
 export interface ConfirmingReaderOptions {
   readonly process: ClientProcess;

@@ -5,19 +5,19 @@
  * invitations and credentials, or the statements of the Redis gateway.
  */
 
-import type { Value, VersionedValue } from '../../../logic/kv/model/value.js';
-import type { GuardTest } from '../../../logic/kv/old-logs/guard.js';
+import type { Value, VersionedValue } from '../../../logic/kv/model/value.ts';
+import type { GuardTest } from '../../../logic/kv/old-logs/guard.ts';
 import type {
   Condition,
   KeyOperation,
   Operation,
   Statement,
-} from '../../../logic/kv/operations/index.js';
-import type { CoordinationPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import { nextAccessChange } from './access-mix.js';
-import { read, type ClientOperation, type ClientResponse, type Mix } from './operation-mix.js';
+} from '../../../logic/kv/operations/index.ts';
+import type { CoordinationPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import { nextAccessChange } from './access-mix.ts';
+import { read, type ClientOperation, type ClientResponse, type Mix } from './operation-mix.ts';
 
 export const COORDINATION_KEYS = ['c/0', 'c/1', 'c/2'];
 export const ACCOUNTS = ['account/0', 'account/1', 'account/2'];

@@ -2,14 +2,14 @@
  * Takes locks with the real client, holds them for a while, and sometimes dies without releasing.
  */
 
-import type { Claim } from '../../../runtime/client/coordination/claim.js';
-import { Claims } from '../../../runtime/client/coordination/claims.js';
-import { OmnikvError, type ErrorId } from '../../../base/errors.js';
-import type { CoordinationPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { MarkCounter } from '../base/marks.js';
-import type { Actor, ClientProcess } from './simulated-client.js';
+import type { Claim } from '../../../runtime/client/coordination/claim.ts';
+import { Claims } from '../../../runtime/client/coordination/claims.ts';
+import { OmnikvError, type ErrorId } from '../../../base/errors.ts';
+import type { CoordinationPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import type { MarkCounter } from '../base/marks.ts';
+import type { Actor, ClientProcess } from './simulated-client.ts';
 
 const LOCKS = [
   { name: 'lock', limit: 1 },

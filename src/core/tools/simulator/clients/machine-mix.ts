@@ -1,7 +1,7 @@
 /** The operations of a client of a user's machine: its commands, and requests for a read index. */
 
-import type { Prng } from '../base/prng.js';
-import type { Mix } from './operation-mix.js';
+import type { Prng } from '../base/prng.ts';
+import type { Mix } from './operation-mix.ts';
 
 const READ_SHARE = 0.2;
 

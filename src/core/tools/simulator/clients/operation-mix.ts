@@ -5,13 +5,13 @@
  * numbers are so far apart that increments never lead from one to the next.
  */
 
-import { unreachable } from '../../../base/assert.js';
-import type { OperationReply } from '../../../logic/kv/operations/command.js';
-import type { Value } from '../../../logic/kv/index.js';
-import type { KeyOperation, Operation } from '../../../logic/kv/operations/index.js';
-import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
-import type { Prng } from '../base/prng.js';
-import type { Call, ClientPlan } from './client-plan.js';
+import { unreachable } from '../../../base/assert.ts';
+import type { OperationReply } from '../../../logic/kv/operations/command.ts';
+import type { Value } from '../../../logic/kv/index.ts';
+import type { KeyOperation, Operation } from '../../../logic/kv/operations/index.ts';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.ts';
+import type { Prng } from '../base/prng.ts';
+import type { Call, ClientPlan } from './client-plan.ts';
 
 export type ClientOperation = Operation | RequestOf<'get' | 'getMany'>;
 export type ClientResponse = OperationReply | AnswerTo<'get' | 'getMany'>;

@@ -1,10 +1,10 @@
-import { RedisCache } from './redis-cache.js';
-import type { RedisActorOptions } from './redis-calls.js';
-import { RedisReplacer } from './redis-replacer.js';
-import { RedisSubscriber } from './redis-subscriber.js';
-import { RedisUser } from './redis-user.js';
-import { RedisWaiter } from './redis-waiter.js';
-import type { Actor } from './simulated-client.js';
+import { RedisCache } from './redis-cache.ts';
+import type { RedisActorOptions } from './redis-calls.ts';
+import { RedisReplacer } from './redis-replacer.ts';
+import { RedisSubscriber } from './redis-subscriber.ts';
+import { RedisUser } from './redis-user.ts';
+import { RedisWaiter } from './redis-waiter.ts';
+import type { Actor } from './simulated-client.ts';
 
 /** Creates the actors of one Redis client, each with its own stream of random numbers. */
 export function redisActors(clientId: number, shared: Omit<RedisActorOptions, 'name'>): Actor[] {

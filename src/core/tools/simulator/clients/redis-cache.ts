@@ -3,10 +3,10 @@
  * policies and the quota. `EvictionCheck` checks the victims. The replies have no model.
  */
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { EVICTION_POLICIES } from '../../../logic/kv/model/eviction.js';
-import { sendWrite, settleWith, unitOf, type RedisActorOptions } from './redis-calls.js';
-import type { Actor } from './simulated-client.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { EVICTION_POLICIES } from '../../../logic/kv/model/eviction.ts';
+import { sendWrite, settleWith, unitOf, type RedisActorOptions } from './redis-calls.ts';
+import type { Actor } from './simulated-client.ts';
 
 /** The models of the other clients cover database 0, and do not know eviction. */
 const DATABASES = [1, 2, 3];

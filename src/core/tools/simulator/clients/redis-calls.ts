@@ -1,18 +1,18 @@
 /** Sends Redis requests through the real client, and shows every answer to `RedisCheck`. */
 
-import { persistentPoll } from '../../../runtime/client/coordination/persistent.js';
-import type { Settle } from '../../../runtime/client/exchanges/exchange.js';
-import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.js';
-import { encodeBatch, type Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { decodeEvents, type RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import { decodeResults, type BatchResult } from '../../../logic/redis-commands/batch/results.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { MarkCounter } from '../base/marks.js';
-import type { RedisPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import type { Invariants } from '../invariants/invariants.js';
-import { assertNoBug } from './caller.js';
-import type { ClientProcess } from './simulated-client.js';
+import { persistentPoll } from '../../../runtime/client/coordination/persistent.ts';
+import type { Settle } from '../../../runtime/client/exchanges/exchange.ts';
+import { UnknownOutcomeError, type OmnikvError } from '../../../base/errors.ts';
+import { encodeBatch, type Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { decodeEvents, type RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
+import { decodeResults, type BatchResult } from '../../../logic/redis-commands/batch/results.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { MarkCounter } from '../base/marks.ts';
+import type { RedisPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import type { Invariants } from '../invariants/invariants.ts';
+import { assertNoBug } from './caller.ts';
+import type { ClientProcess } from './simulated-client.ts';
 
 export interface RedisActorOptions {
   /** Distinguishes this actor's values and its consumer from those of all others. */

@@ -3,13 +3,13 @@
  * competing and interrupted commands would. `ReplacementCheck` checks the replies and the data.
  */
 
-import { keptNoteOf, PHASES } from '../../../logic/kv/redis/replacement.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { REPLACED_DATABASES, REPLACED_KEYS } from '../invariants/replacement.js';
-import { sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.js';
-import type { Actor } from './simulated-client.js';
+import { keptNoteOf, PHASES } from '../../../logic/kv/redis/replacement.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { REPLACED_DATABASES, REPLACED_KEYS } from '../invariants/replacement.ts';
+import { sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.ts';
+import type { Actor } from './simulated-client.ts';
 
 const NO_ID = 'none';
 

@@ -1,7 +1,7 @@
 /** Follows the published messages with long polls, as a gateway does, and sometimes falls behind. */
 
-import { pollEvents, type RedisActorOptions } from './redis-calls.js';
-import type { Actor } from './simulated-client.js';
+import { pollEvents, type RedisActorOptions } from './redis-calls.ts';
+import type { Actor } from './simulated-client.ts';
 
 export class RedisSubscriber implements Actor {
   readonly #options: RedisActorOptions;

@@ -3,21 +3,21 @@
  * connection. Some of its calls are native writes of the same keys. `RedisCheck` checks every reply.
  */
 
-import { encodeBatch, type Unit, type Watch } from '../../../logic/redis-commands/batch/batch.js';
-import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import { FOREIGN_KEYS, REDIS_KEYS } from '../invariants/redis.js';
+import { encodeBatch, type Unit, type Watch } from '../../../logic/redis-commands/batch/batch.ts';
+import { decodeResults, type UnitResult } from '../../../logic/redis-commands/batch/results.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import { FOREIGN_KEYS, REDIS_KEYS } from '../invariants/redis.ts';
 import {
   FAILING_SCRIPT,
   GREEDY_SCRIPT,
   PROMOTE_SCRIPT,
   TAKE_SCRIPT,
-} from '../invariants/redis-model.js';
-import { STREAM_COMMANDS } from '../invariants/redis-stream.js';
-import { sendRead, sendWrite, settleWith, unitOf, type RedisActorOptions } from './redis-calls.js';
-import type { Actor } from './simulated-client.js';
+} from '../invariants/redis-model.ts';
+import { STREAM_COMMANDS } from '../invariants/redis-stream.ts';
+import { sendRead, sendWrite, settleWith, unitOf, type RedisActorOptions } from './redis-calls.ts';
+import type { Actor } from './simulated-client.ts';
 
 const { counter, lock, list, hash, set, sortedSet, stream } = REDIS_KEYS;
 const BASIC_KEYS = [counter, lock, list, hash];

@@ -4,14 +4,14 @@
  * only a wake-up ends a wait. Half of the pops are tried as reads first (G56).
  */
 
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
-import { wouldWrite, type BatchResult } from '../../../logic/redis-commands/batch/results.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { REDIS_KEYS } from '../invariants/redis.js';
-import { STREAM_COMMANDS } from '../invariants/redis-stream.js';
-import { pollEvents, sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.js';
-import type { Actor } from './simulated-client.js';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
+import { wouldWrite, type BatchResult } from '../../../logic/redis-commands/batch/results.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { REDIS_KEYS } from '../invariants/redis.ts';
+import { STREAM_COMMANDS } from '../invariants/redis-stream.ts';
+import { pollEvents, sendRead, sendWrite, unitOf, type RedisActorOptions } from './redis-calls.ts';
+import type { Actor } from './simulated-client.ts';
 
 const { list, sortedSet, stream } = REDIS_KEYS;
 

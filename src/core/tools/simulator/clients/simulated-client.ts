@@ -4,20 +4,20 @@
  * occasionally closes its instance of the client (the "handle") and opens another.
  */
 
-import { CallbackClient } from '../../../runtime/client/callback-client.js';
-import type { Sender } from '../../../runtime/client/client.js';
-import type { ClientPorts } from '../../../runtime/client/dispatch/connector.js';
-import type { HistoryRecorder } from '../../checker/index.js';
-import { reasonOf } from '../../../base/errors.js';
-import type { EventQueue } from '../base/event-queue.js';
-import { InvariantViolation, violationIn } from '../invariants/invariant-violation.js';
-import { Life } from '../base/life.js';
-import { drawClockRate } from '../base/plan.js';
-import { seededRandom, type Prng } from '../base/prng.js';
-import { Caller } from './caller.js';
-import type { ClientNetwork } from './client-network.js';
-import { drawClientPlan, type ClientPlan } from './client-plan.js';
-import type { Mix } from './operation-mix.js';
+import { CallbackClient } from '../../../runtime/client/callback-client.ts';
+import type { Sender } from '../../../runtime/client/client.ts';
+import type { ClientPorts } from '../../../runtime/client/dispatch/connector.ts';
+import type { HistoryRecorder } from '../../checker/index.ts';
+import { reasonOf } from '../../../base/errors.ts';
+import type { EventQueue } from '../base/event-queue.ts';
+import { InvariantViolation, violationIn } from '../invariants/invariant-violation.ts';
+import { Life } from '../base/life.ts';
+import { drawClockRate } from '../base/plan.ts';
+import { seededRandom, type Prng } from '../base/prng.ts';
+import { Caller } from './caller.ts';
+import type { ClientNetwork } from './client-network.ts';
+import { drawClientPlan, type ClientPlan } from './client-plan.ts';
+import type { Mix } from './operation-mix.ts';
 
 /** One activity of a client process: a caller, a watcher, or a user of locks or of Redis. */
 export interface Actor {

@@ -4,17 +4,17 @@
  * initial listing of the keys with the state at its index.
  */
 
-import type { WatchEvent, WatchStream } from '../../../runtime/client/coordination/watch-stream.js';
-import { Watches } from '../../../runtime/client/coordination/watches.js';
-import type { OmnikvError } from '../../../base/errors.js';
-import type { KeyChange, KeySelector } from '../../../logic/kv/model/change.js';
-import type { VersionedValue } from '../../../logic/kv/model/value.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import type { Prng } from '../base/prng.js';
-import { isSelected, type CoordinationCheck } from '../invariants/coordination.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import type { MarkCounter } from '../base/marks.js';
-import type { Actor, ClientProcess } from './simulated-client.js';
+import type { WatchEvent, WatchStream } from '../../../runtime/client/coordination/watch-stream.ts';
+import { Watches } from '../../../runtime/client/coordination/watches.ts';
+import type { OmnikvError } from '../../../base/errors.ts';
+import type { KeyChange, KeySelector } from '../../../logic/kv/model/change.ts';
+import type { VersionedValue } from '../../../logic/kv/model/value.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import type { Prng } from '../base/prng.ts';
+import { isSelected, type CoordinationCheck } from '../invariants/coordination.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import type { MarkCounter } from '../base/marks.ts';
+import type { Actor, ClientProcess } from './simulated-client.ts';
 
 const SELECTORS: readonly KeySelector[] = [
   { key: '', isPrefix: true },

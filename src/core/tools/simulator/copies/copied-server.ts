@@ -1,12 +1,12 @@
 /** A server of the protocol alone, whose storage can be copied while it runs. */
 
-import { MemoryStorage } from '../../../io/storage/memory-storage.js';
-import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.js';
-import type { StorageBatch } from '../../../logic/omnipaxos/model/storage-port.js';
-import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.js';
-import { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
-import { ENTRY_COMPARISON } from '../../../logic/wire/index.js';
+import { MemoryStorage } from '../../../io/storage/memory-storage.ts';
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { SnapshotInfo } from '../../../logic/omnipaxos/model/messages.ts';
+import type { StorageBatch } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { storedStateOf } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.ts';
+import { ENTRY_COMPARISON } from '../../../logic/wire/index.ts';
 
 export const ELECTION_TICKS = 6;
 

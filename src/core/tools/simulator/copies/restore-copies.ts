@@ -5,21 +5,21 @@
  * its own, with the real protocol and codec, but without disks, replicas or clients.
  */
 
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import type { Pid } from '../../../logic/omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
-import { encodePeerMessage } from '../../../logic/wire/index.js';
-import type { Mark } from '../base/marks.js';
-import type { Prng } from '../base/prng.js';
-import { InvariantViolation } from '../invariants/invariant-violation.js';
-import { PeerReceiver } from '../node/peer-traffic.js';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import type { Pid } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.ts';
+import { encodePeerMessage } from '../../../logic/wire/index.ts';
+import type { Mark } from '../base/marks.ts';
+import type { Prng } from '../base/prng.ts';
+import { InvariantViolation } from '../invariants/invariant-violation.ts';
+import { PeerReceiver } from '../node/peer-traffic.ts';
 import {
   CopiedServer,
   ELECTION_TICKS,
   type Copy,
   type LogView,
   type State,
-} from './copied-server.js';
+} from './copied-server.ts';
 
 const RESTORE_COUNT = 4;
 const HISTORY_TICKS = 120;

@@ -10,11 +10,11 @@
  * modified again since.
  */
 
-import type { CrashWeights, DiskPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import { setName, type DirectoryNode, type NameChange, type Node } from './directory.js';
-import { SECTOR_BYTES, type SectorFile, type UnsyncedSector } from './sectors.js';
-import type { Volume } from './volume.js';
+import type { CrashWeights, DiskPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import { setName, type DirectoryNode, type NameChange, type Node } from './directory.ts';
+import { SECTOR_BYTES, type SectorFile, type UnsyncedSector } from './sectors.ts';
+import type { Volume } from './volume.ts';
 
 /** The number of unsynced sectors and directory entries that had each fate. */
 export interface CrashSummary {

@@ -7,11 +7,11 @@
  * as a failure.
  */
 
-import { hasEqualBytes } from '../../../base/bytes.js';
-import type { Prng } from '../base/prng.js';
-import type { FileNode } from './directory.js';
-import { SECTOR_BYTES } from './sectors.js';
-import { visit, type Volume } from './volume.js';
+import { hasEqualBytes } from '../../../base/bytes.ts';
+import type { Prng } from '../base/prng.ts';
+import type { FileNode } from './directory.ts';
+import { SECTOR_BYTES } from './sectors.ts';
+import { visit, type Volume } from './volume.ts';
 
 /** In the last segment, only this many leading bytes are corrupted. */
 const HEADER_BYTES = 64;

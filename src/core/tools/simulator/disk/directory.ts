@@ -5,7 +5,7 @@
  * the changes that were made before it began.
  */
 
-import { SectorFile } from './sectors.js';
+import { SectorFile } from './sectors.ts';
 
 export interface FileNode {
   readonly kind: 'file';

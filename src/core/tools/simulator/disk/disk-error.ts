@@ -1,6 +1,6 @@
 /** The errors of the simulated disk. Like Node's, they have the errno name in `code`. */
 
-import type { FileSystemError } from '../../../io/platform/ports/index.js';
+import type { FileSystemError } from '../../../io/platform/ports/index.ts';
 
 export type DiskErrorCode =
   | 'EBADF'

@@ -6,8 +6,8 @@
  * that disables a fault runs exactly as if that fault did not exist.
  */
 
-import type { DiskPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
+import type { DiskPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
 
 /** An injected fault, reported for the run's trace and its coverage counters. */
 export interface DiskEvent {

@@ -11,13 +11,13 @@ import type {
   FileSystem,
   FileSystemError,
   ReadDone,
-} from '../../../io/platform/ports/index.js';
-import { assert } from '../../../base/assert.js';
-import type { FileNode } from './directory.js';
-import { endDirectorySync } from './directory.js';
-import { diskError } from './disk-error.js';
-import type { Faults } from './faults.js';
-import type { Volume } from './volume.js';
+} from '../../../io/platform/ports/index.ts';
+import { assert } from '../../../base/assert.ts';
+import type { FileNode } from './directory.ts';
+import { endDirectorySync } from './directory.ts';
+import { diskError } from './disk-error.ts';
+import type { Faults } from './faults.ts';
+import type { Volume } from './volume.ts';
 
 type Done = (error: Error | undefined) => void;
 

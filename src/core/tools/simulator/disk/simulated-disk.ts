@@ -6,17 +6,17 @@
  * fault settings) and the seed. Nothing here blocks: completions are events in the queue.
  */
 
-import { assert } from '../../../base/assert.js';
-import type { FileSystem } from '../../../io/platform/ports/index.js';
-import type { EventQueue } from '../base/event-queue.js';
-import type { DiskPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import { cutPower, type CrashSummary } from './crash.js';
-import { damageAtRest, damageSnapshot } from './damage.js';
-import { SyncDelay, type SlowSyncs } from './sync-delay.js';
-import { Faults, type DiskEvent } from './faults.js';
-import { ProcessFiles, type ProcessEvents } from './process-files.js';
-import { Volume } from './volume.js';
+import { assert } from '../../../base/assert.ts';
+import type { FileSystem } from '../../../io/platform/ports/index.ts';
+import type { EventQueue } from '../base/event-queue.ts';
+import type { DiskPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import { cutPower, type CrashSummary } from './crash.ts';
+import { damageAtRest, damageSnapshot } from './damage.ts';
+import { SyncDelay, type SlowSyncs } from './sync-delay.ts';
+import { Faults, type DiskEvent } from './faults.ts';
+import { ProcessFiles, type ProcessEvents } from './process-files.ts';
+import { Volume } from './volume.ts';
 
 export interface SimulatedDiskOptions {
   readonly prng: Prng;

@@ -1,7 +1,7 @@
 /** Holds the syncs of one disk while it is slow or stalled. */
 
-import type { EventQueue } from '../base/event-queue.js';
-import type { Prng } from '../base/prng.js';
+import type { EventQueue } from '../base/event-queue.ts';
+import type { Prng } from '../base/prng.ts';
 
 /** Each sync is held for between `minShare` of `syncMs` and all of it. */
 export interface SlowSyncs {

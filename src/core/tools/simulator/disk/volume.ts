@@ -5,7 +5,7 @@
  * after a sync of the directory or file.
  */
 
-import type { FileStatus } from '../../../io/platform/ports/index.js';
+import type { FileStatus } from '../../../io/platform/ports/index.ts';
 import {
   changeName,
   directoryNode,
@@ -13,9 +13,9 @@ import {
   type DirectoryNode,
   type FileNode,
   type Node,
-} from './directory.js';
-import { diskError } from './disk-error.js';
-import { SectorFile } from './sectors.js';
+} from './directory.ts';
+import { diskError } from './disk-error.ts';
+import { SectorFile } from './sectors.ts';
 
 const ROOT_ID = 1;
 

@@ -5,11 +5,11 @@
  * snapshot holds the same access state as the log is part of invariant 15.
  */
 
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import type { AccessChange } from '../../../logic/kv/operations/access.js';
-import type { Command, OperationReply } from '../../../logic/kv/operations/command.js';
-import type { Mark } from '../base/marks.js';
-import { InvariantViolation } from './invariant-violation.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import type { AccessChange } from '../../../logic/kv/operations/access.ts';
+import type { Command, OperationReply } from '../../../logic/kv/operations/command.ts';
+import type { Mark } from '../base/marks.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 interface Use {
   readonly keyHash: string;

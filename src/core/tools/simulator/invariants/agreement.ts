@@ -13,16 +13,16 @@ import {
   formatBallot,
   ZERO_BALLOT,
   type Ballot,
-} from '../../../logic/omnipaxos/model/ballot.js';
-import type { Membership } from '../../../base/membership.js';
-import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
-import { commandStopSigns } from '../../../logic/wire/index.js';
-import type { Mark } from '../base/marks.js';
-import { areBytesEqual, describeEntry } from './entry-bytes.js';
-import { ConfigurationHistory } from './configuration-history.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { NodeShadow } from './node-shadow.js';
-import type { ObservedNode } from './observed-node.js';
+} from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Membership } from '../../../base/membership.ts';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.ts';
+import { commandStopSigns } from '../../../logic/wire/index.ts';
+import type { Mark } from '../base/marks.ts';
+import { areBytesEqual, describeEntry } from './entry-bytes.ts';
+import { ConfigurationHistory } from './configuration-history.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { NodeShadow } from './node-shadow.ts';
+import type { ObservedNode } from './observed-node.ts';
 
 interface Seen {
   life: number;

@@ -7,20 +7,20 @@
  * Replies are compared at every entry. Digests are compared periodically and at the end.
  */
 
-import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
-import { isClientCommand } from '../../../logic/kv/operations/command.js';
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { nonceKey } from '../../../logic/kv/model/nonce.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import { decodeCommand, encodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { AccessCheck } from './access.js';
-import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
-import { CoordinationCheck, type CoordinationOptions, type Execution } from './coordination.js';
-import { areBytesEqual } from './entry-bytes.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { ObservedNode } from './observed-node.js';
-import { checkFailure, OutcomeLog } from './outcome-log.js';
-import { RedisCheck } from './redis.js';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.ts';
+import { isClientCommand } from '../../../logic/kv/operations/command.ts';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { nonceKey } from '../../../logic/kv/model/nonce.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import { decodeCommand, encodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { AccessCheck } from './access.ts';
+import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.ts';
+import { CoordinationCheck, type CoordinationOptions, type Execution } from './coordination.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { ObservedNode } from './observed-node.ts';
+import { checkFailure, OutcomeLog } from './outcome-log.ts';
+import { RedisCheck } from './redis.ts';
 
 const REDIS_BATCH = { kind: 'redis', batch: new Uint8Array() } as const;
 

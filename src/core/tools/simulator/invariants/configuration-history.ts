@@ -5,8 +5,8 @@
  * configuration, the first one counts (H23).
  */
 
-import type { Configuration, Membership } from '../../../base/membership.js';
-import { commandStopSigns } from '../../../logic/wire/index.js';
+import type { Configuration, Membership } from '../../../base/membership.ts';
+import { commandStopSigns } from '../../../logic/wire/index.ts';
 
 /** A configuration, and the index at which the next one takes over. */
 export interface ConfigurationSpan {

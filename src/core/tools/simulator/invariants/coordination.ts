@@ -16,23 +16,23 @@ import {
   OPERATOR_LEVEL,
   RECOVERY_LEVEL,
   REDIS_LEVEL,
-} from '../../../logic/kv/model/format-constants.js';
-import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.js';
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { NO_EXPIRY } from '../../../logic/kv/model/expiry.js';
-import type { Value } from '../../../logic/kv/model/value.js';
-import type { Command, OperationReply } from '../../../logic/kv/operations/command.js';
-import { levelOf, type Operation, type Statement } from '../../../logic/kv/operations/index.js';
-import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.js';
-import { fitsNativeValue } from '../../../logic/kv/redis/native-keys.js';
-import { nativeKeyOf } from '../../../logic/kv/redis/native-keys.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
-import type { Mark } from '../base/marks.js';
-import { EvictionCheck } from './eviction.js';
-import { InvariantViolation } from './invariant-violation.js';
-import { checkLeaseEnd, type Lease, type LeaseClocks } from './leases.js';
-import { valueOfStored } from '../../../logic/kv/model/paged-string.js';
+} from '../../../logic/kv/model/format-constants.ts';
+import { decodeChanges, type KeyChange, type KeySelector } from '../../../logic/kv/model/change.ts';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { NO_EXPIRY } from '../../../logic/kv/model/expiry.ts';
+import type { Value } from '../../../logic/kv/model/value.ts';
+import type { Command, OperationReply } from '../../../logic/kv/operations/command.ts';
+import { levelOf, type Operation, type Statement } from '../../../logic/kv/operations/index.ts';
+import type { Effect, KeyEffect } from '../../../logic/kv/redis/model/effect.ts';
+import { fitsNativeValue } from '../../../logic/kv/redis/native-keys.ts';
+import { nativeKeyOf } from '../../../logic/kv/redis/native-keys.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.ts';
+import type { Mark } from '../base/marks.ts';
+import { EvictionCheck } from './eviction.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import { checkLeaseEnd, type Lease, type LeaseClocks } from './leases.ts';
+import { valueOfStored } from '../../../logic/kv/model/paged-string.ts';
 
 /**
  * The bytes that the manual says each key and ticket adds to the quota's usage. They are repeated

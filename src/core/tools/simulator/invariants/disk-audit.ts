@@ -7,19 +7,19 @@
  * discarded, and the audit neither changes the run nor draws random numbers.
  */
 
-import { reasonOf } from '../../../base/errors.js';
-import type { FileSystem } from '../../../io/platform/ports/index.js';
+import { reasonOf } from '../../../base/errors.ts';
+import type { FileSystem } from '../../../io/platform/ports/index.ts';
 import {
   bytesCodec,
   PersistentStorage,
   type LogOptionFields,
   type StorageIdentity,
-} from '../../../io/storage/index.js';
-import { snapshotFileName, snapshotPathOf } from '../../../io/storage/directory/data-directory.js';
-import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { ObservedNode } from './observed-node.js';
-import type { SnapshotFold } from './snapshot-fold.js';
+} from '../../../io/storage/index.ts';
+import { snapshotFileName, snapshotPathOf } from '../../../io/storage/directory/data-directory.ts';
+import type { StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { ObservedNode } from './observed-node.ts';
+import type { SnapshotFold } from './snapshot-fold.ts';
 
 /** The contents of a log that was opened from a copy of a disk. */
 export interface AuditedLog {

@@ -11,11 +11,11 @@ import {
   FIRST_N,
   formatBallot,
   type Ballot,
-} from '../../../logic/omnipaxos/model/ballot.js';
-import type { MessageBody, PromiseMessage } from '../../../logic/omnipaxos/model/messages.js';
-import { areBytesEqual } from './entry-bytes.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { NodeShadow } from './node-shadow.js';
+} from '../../../logic/omnipaxos/model/ballot.ts';
+import type { MessageBody, PromiseMessage } from '../../../logic/omnipaxos/model/messages.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { NodeShadow } from './node-shadow.ts';
 
 export function checkDurability(shadow: NodeShadow, body: MessageBody<Uint8Array>): void {
   switch (body.kind) {

@@ -3,11 +3,11 @@
  * The numbers are those of invariant-violation.ts.
  */
 
-import { AssertionError, type AssertionCounter } from '../../../base/assert.js';
-import type { Verdict } from '../../checker/index.js';
-import { OmnikvError, reasonOf } from '../../../base/errors.js';
-import { areBytesEqual } from './entry-bytes.js';
-import { InvariantViolation } from './invariant-violation.js';
+import { AssertionError, type AssertionCounter } from '../../../base/assert.ts';
+import type { Verdict } from '../../checker/index.ts';
+import { OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 /** A process may exit only because of an injected fault, never because of a bug (13). */
 export function checkExit(pid: number, error: unknown, isExpected: boolean): void {

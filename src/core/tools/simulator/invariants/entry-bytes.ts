@@ -2,7 +2,7 @@
  * Compares log entries. These checks run after every event, so identity is tried before the bytes.
  */
 
-import { hasEqualBytes, hexOf } from '../../../base/bytes.js';
+import { hasEqualBytes, hexOf } from '../../../base/bytes.ts';
 
 export function areBytesEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && hasEqualBytes(a, b));

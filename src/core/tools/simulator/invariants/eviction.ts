@@ -4,12 +4,12 @@
  * the leader's pools.
  */
 
-import { isVolatile, type EvictionPolicy } from '../../../logic/kv/model/eviction.js';
-import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.js';
-import type { Operation } from '../../../logic/kv/operations/index.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import type { Mark } from '../base/marks.js';
-import { InvariantViolation } from './invariant-violation.js';
+import { isVolatile, type EvictionPolicy } from '../../../logic/kv/model/eviction.ts';
+import { REDIS_DATABASES } from '../../../logic/kv/model/format-constants.ts';
+import type { Operation } from '../../../logic/kv/operations/index.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import type { Mark } from '../base/marks.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 export class EvictionCheck {
   readonly #mark: (mark: Mark) => void;

@@ -23,26 +23,26 @@
  * `onExit` and `atEnd`.
  */
 
-import type { Verdict } from '../../checker/index.js';
-import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
-import type { Membership } from '../../../base/membership.js';
-import type { Message } from '../../../logic/omnipaxos/model/messages.js';
-import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.js';
-import { newStore, type NewStateMachine } from '../base/workload.js';
-import { Agreement } from './agreement.js';
-import { Application } from './application.js';
-import type { CoordinationCheck, CoordinationOptions } from './coordination.js';
-import { DiskAudit, type OpenCopy } from './disk-audit.js';
-import { checkDurability } from './durability.js';
-import { checkAcknowledged, checkExit, checkVerdict } from './end.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { ConfigurationHistory } from './configuration-history.js';
-import { Leadership } from './leadership.js';
-import { MembershipCheck } from './membership.js';
-import type { ObservedNode } from './observed-node.js';
-import { checkForwarded, type RedisCheck } from './redis.js';
-import { SnapshotFold } from './snapshot-fold.js';
-import { checkMessageSize, checkQueues } from './queue-limits.js';
+import type { Verdict } from '../../checker/index.ts';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.ts';
+import type { Membership } from '../../../base/membership.ts';
+import type { Message } from '../../../logic/omnipaxos/model/messages.ts';
+import type { AnswerTo, RequestOf } from '../../../logic/wire/requests.ts';
+import { newStore, type NewStateMachine } from '../base/workload.ts';
+import { Agreement } from './agreement.ts';
+import { Application } from './application.ts';
+import type { CoordinationCheck, CoordinationOptions } from './coordination.ts';
+import { DiskAudit, type OpenCopy } from './disk-audit.ts';
+import { checkDurability } from './durability.ts';
+import { checkAcknowledged, checkExit, checkVerdict } from './end.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { ConfigurationHistory } from './configuration-history.ts';
+import { Leadership } from './leadership.ts';
+import { MembershipCheck } from './membership.ts';
+import type { ObservedNode } from './observed-node.ts';
+import { checkForwarded, type RedisCheck } from './redis.ts';
+import { SnapshotFold } from './snapshot-fold.ts';
+import { checkMessageSize, checkQueues } from './queue-limits.ts';
 
 /** How many times a node's storage reports writes as durable between two audits of its disk. */
 const AUDIT_INTERVAL = 400;

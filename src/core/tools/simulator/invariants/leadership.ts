@@ -13,10 +13,10 @@ import {
   compareBallots,
   formatBallot,
   type Ballot,
-} from '../../../logic/omnipaxos/model/ballot.js';
-import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { ObservedNode } from './observed-node.js';
+} from '../../../logic/omnipaxos/model/ballot.ts';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { ObservedNode } from './observed-node.ts';
 
 interface Claim {
   readonly life: number;

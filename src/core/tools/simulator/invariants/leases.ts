@@ -1,10 +1,10 @@
 /** Checks the TTL of a key or a lock ticket against true time (invariants 21 and 22). */
 
-import { OUTAGE_MS, RENEWAL_GRACE_MS } from '../../../base/limits.js';
-import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { LeaderReading } from '../../../logic/wire/clock-codec.js';
-import { MAX_CLOCK_DRIFT } from '../base/plan.js';
-import { InvariantViolation } from './invariant-violation.js';
+import { OUTAGE_MS, RENEWAL_GRACE_MS } from '../../../base/limits.ts';
+import { formatBallot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { LeaderReading } from '../../../logic/wire/clock-codec.ts';
+import { MAX_CLOCK_DRIFT } from '../base/plan.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 export interface Lease {
   readonly ttlMs: number;

@@ -5,14 +5,14 @@
  * of invariant-violation.ts.
  */
 
-import type { Configuration } from '../../../base/membership.js';
-import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import { areBytesEqual } from './entry-bytes.js';
-import type { ConfigurationHistory } from './configuration-history.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { NodeShadow } from './node-shadow.js';
-import type { ObservedNode } from './observed-node.js';
+import type { Configuration } from '../../../base/membership.ts';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import type { ConfigurationHistory } from './configuration-history.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { NodeShadow } from './node-shadow.ts';
+import type { ObservedNode } from './observed-node.ts';
 
 export class MembershipCheck {
   readonly #history: ConfigurationHistory;

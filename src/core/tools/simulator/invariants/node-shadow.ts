@@ -8,11 +8,11 @@
  * in order (2, 3, 11).
  */
 
-import { compareBallots } from '../../../logic/omnipaxos/model/ballot.js';
-import type { StorageBatch, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import { areBytesEqual, describeEntry } from './entry-bytes.js';
-import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
-import { describeState, ShadowLog } from './shadow-log.js';
+import { compareBallots } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { StorageBatch, StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { areBytesEqual, describeEntry } from './entry-bytes.ts';
+import { InvariantViolation, type InvariantNumber } from './invariant-violation.ts';
+import { describeState, ShadowLog } from './shadow-log.ts';
 
 /** Describes data that is missing from a log, or that is present without having been written. */
 export interface Loss {

@@ -1,8 +1,8 @@
 /** Passes the responses that clients receive to the invariant checks. */
 
-import type { ClientRequest, ServerReplyBody } from '../../../logic/wire/index.js';
-import type { Invariants } from './invariants.js';
-import type { ObservedNode } from './observed-node.js';
+import type { ClientRequest, ServerReplyBody } from '../../../logic/wire/index.ts';
+import type { Invariants } from './invariants.ts';
+import type { ObservedNode } from './observed-node.ts';
 
 /**
  * Call this when a node receives the request. A linearizable read must reflect everything decided

@@ -1,7 +1,7 @@
 /** Patches a state machine to report each entry that it applies and each snapshot that it loads. */
 
-import type { Command, CommandReply } from '../../../logic/kv/operations/command.js';
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
+import type { Command, CommandReply } from '../../../logic/kv/operations/command.ts';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
 
 export function observeApplies(
   stateMachine: KvStateMachine,

@@ -4,11 +4,11 @@
  * `consensus`, `stateMachine` and `replica` may be read only if `isAlive` is true.
  */
 
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.js';
-import type { FileSystem } from '../../../io/platform/ports/index.js';
-import type { Replica } from '../../../runtime/replica/replica.js';
-import type { NodeShadow } from './node-shadow.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import type { OmniPaxos } from '../../../logic/omnipaxos/omnipaxos.ts';
+import type { FileSystem } from '../../../io/platform/ports/index.ts';
+import type { Replica } from '../../../runtime/replica/replica.ts';
+import type { NodeShadow } from './node-shadow.ts';
 
 export interface ObservedNode {
   readonly pid: number;

@@ -6,17 +6,17 @@
  * batch is durable, and every read, and throws an `InvariantViolation` if they are inconsistent.
  */
 
-import type { Membership } from '../../../base/membership.js';
+import type { Membership } from '../../../base/membership.ts';
 import {
   storedStateOf,
   type FlushOutcome,
   type Storage,
   type StorageBatch,
   type StoredState,
-} from '../../../logic/omnipaxos/model/storage-port.js';
-import { commandStopSigns } from '../../../logic/wire/index.js';
-import { areBytesEqual } from './entry-bytes.js';
-import type { NodeShadow } from './node-shadow.js';
+} from '../../../logic/omnipaxos/model/storage-port.ts';
+import { commandStopSigns } from '../../../logic/wire/index.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import type { NodeShadow } from './node-shadow.ts';
 
 /** Describes a snapshot that the log has just started to refer to. */
 export interface NamedSnapshot {

@@ -5,10 +5,10 @@ import {
   MAX_TRANSFER_BYTES,
   MAX_UNDECIDED_BYTES,
   MAX_WAITING_REQUESTS,
-} from '../../../base/limits.js';
-import type { MessageBody } from '../../../logic/omnipaxos/model/messages.js';
-import { InvariantViolation } from './invariant-violation.js';
-import type { ObservedNode } from './observed-node.js';
+} from '../../../base/limits.ts';
+import type { MessageBody } from '../../../logic/omnipaxos/model/messages.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import type { ObservedNode } from './observed-node.ts';
 
 export interface Queues {
   /** The encoded size of the entries after the decided index. */

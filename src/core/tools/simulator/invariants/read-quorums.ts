@@ -4,11 +4,11 @@
  * from the nodes and the members from the decided log, and ignores the ballots in the responses.
  */
 
-import { formatBallot, type Ballot } from '../../../logic/omnipaxos/model/ballot.js';
-import type { ClientRequestBody, ServerReplyBody } from '../../../logic/wire/client-messages.js';
-import type { Mark } from '../base/marks.js';
-import type { ConfigurationHistory } from './configuration-history.js';
-import { InvariantViolation } from './invariant-violation.js';
+import { formatBallot, type Ballot } from '../../../logic/omnipaxos/model/ballot.ts';
+import type { ClientRequestBody, ServerReplyBody } from '../../../logic/wire/client-messages.ts';
+import type { Mark } from '../base/marks.ts';
+import type { ConfigurationHistory } from './configuration-history.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 export class ReadQuorumCheck {
   readonly configurations: ConfigurationHistory;

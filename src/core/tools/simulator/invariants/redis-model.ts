@@ -3,11 +3,11 @@
  * and shares no code with the real commands. Each key is used with one type only.
  */
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { Lease } from './leases.js';
-import { array, blocked, bulk, integer, NULL } from './redis-replies.js';
-import { onSet, onSortedSet, type ScoredMember } from './redis-sets.js';
-import { onStream, streamKeyOf, type ModelStream } from './redis-stream.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { Lease } from './leases.ts';
+import { array, blocked, bulk, integer, NULL } from './redis-replies.ts';
+import { onSet, onSortedSet, type ScoredMember } from './redis-sets.ts';
+import { onStream, streamKeyOf, type ModelStream } from './redis-stream.ts';
 
 type ModelFields = ReadonlyMap<string, { readonly text: string; readonly ttl: Lease | undefined }>;
 

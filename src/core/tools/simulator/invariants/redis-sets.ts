@@ -1,7 +1,7 @@
 /** The sets and sorted sets of the Redis model. A function returns the new members only if they changed. */
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { array, blocked, bulk, integer, NULL, textOfBulk } from './redis-replies.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { array, blocked, bulk, integer, NULL, textOfBulk } from './redis-replies.ts';
 
 export type ScoredMember = readonly [member: string, score: number];
 

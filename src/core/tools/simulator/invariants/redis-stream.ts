@@ -3,8 +3,8 @@
  * field. The model knows each command only in the form that `STREAM_COMMANDS` builds.
  */
 
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { array, blocked, bulk, integer, nested, NULL_ARRAY, textOfBulk } from './redis-replies.js';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { array, blocked, bulk, integer, nested, NULL_ARRAY, textOfBulk } from './redis-replies.ts';
 
 export const GROUP = 'workers';
 const FIELD = 'job';

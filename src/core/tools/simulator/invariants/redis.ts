@@ -10,34 +10,34 @@
  * The model's states and messages then say what a blocked client and a subscriber must be told.
  */
 
-import { ByteReader } from '../../../base/codec/byte-reader.js';
-import { WOULD_WRITE } from '../../../base/error-texts.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import type { RedisEvent } from '../../../logic/redis-commands/batch/events.js';
+import { ByteReader } from '../../../base/codec/byte-reader.ts';
+import { WOULD_WRITE } from '../../../base/error-texts.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import type { RedisEvent } from '../../../logic/redis-commands/batch/events.ts';
 import {
   decodeResults,
   nextStepOf,
   type UnitResult,
-} from '../../../logic/redis-commands/batch/results.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { isDue, NO_EXPIRY, type Expiry } from '../../../logic/kv/model/expiry.js';
-import type { Command } from '../../../logic/kv/operations/command.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import type { Collection, Effect } from '../../../logic/kv/redis/model/effect.js';
-import { bytesOfValue } from '../../../logic/kv/redis/native-keys.js';
-import { idOfEntry, itemsOfEntry } from '../../../logic/kv/redis/stream/entry.js';
-import { formatId } from '../../../logic/kv/redis/stream/id.js';
-import type { Stream } from '../../../logic/kv/redis/stream/stream.js';
-import type { CoordinationOptions, Execution } from './coordination.js';
-import { areBytesEqual } from './entry-bytes.js';
-import { InvariantViolation } from './invariant-violation.js';
-import { checkLeaseEnd, type Lease } from './leases.js';
-import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.js';
-import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.js';
-import { GROUP, type ModelStream } from './redis-stream.js';
-import { isOfReplacement, ReplacementCheck, typesSwappedBy } from './replacement.js';
-import { isCollection, lifetimeOfField } from '../../../logic/kv/redis/model/values.js';
+} from '../../../logic/redis-commands/batch/results.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { isDue, NO_EXPIRY, type Expiry } from '../../../logic/kv/model/expiry.ts';
+import type { Command } from '../../../logic/kv/operations/command.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import type { Collection, Effect } from '../../../logic/kv/redis/model/effect.ts';
+import { bytesOfValue } from '../../../logic/kv/redis/native-keys.ts';
+import { idOfEntry, itemsOfEntry } from '../../../logic/kv/redis/stream/entry.ts';
+import { formatId } from '../../../logic/kv/redis/stream/id.ts';
+import type { Stream } from '../../../logic/kv/redis/stream/stream.ts';
+import type { CoordinationOptions, Execution } from './coordination.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import { checkLeaseEnd, type Lease } from './leases.ts';
+import { RedisModel, type ModelKeys, type ModelValue } from './redis-model.ts';
+import { blocked, isBlocked, NULL_ARRAY } from './redis-replies.ts';
+import { GROUP, type ModelStream } from './redis-stream.ts';
+import { isOfReplacement, ReplacementCheck, typesSwappedBy } from './replacement.ts';
+import { isCollection, lifetimeOfField } from '../../../logic/kv/redis/model/values.ts';
 
 /** The keys that Redis commands write. Native writes use them too. */
 export const REDIS_KEYS = {

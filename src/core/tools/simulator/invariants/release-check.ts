@@ -6,15 +6,15 @@
  * that it meets, that state passes the user's check, and omnikv has to reject no command (F16, F17).
  */
 
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import type { RecordedEffect } from '../../../logic/kv/operations/machine.js';
-import { isEffect } from '../../../logic/kv/operations/machine.js';
-import { MachineApplication } from '../../../logic/machine/application/machine-application.js';
-import type { AnyMachine } from '../../../logic/machine/machine.js';
-import type { Prng } from '../base/prng.js';
-import { REPLAYING } from '../base/workload.js';
-import { InvariantViolation } from './invariant-violation.js';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import type { RecordedEffect } from '../../../logic/kv/operations/machine.ts';
+import { isEffect } from '../../../logic/kv/operations/machine.ts';
+import { MachineApplication } from '../../../logic/machine/application/machine-application.ts';
+import type { AnyMachine } from '../../../logic/machine/machine.ts';
+import type { Prng } from '../base/prng.ts';
+import { REPLAYING } from '../base/workload.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 export interface Position {
   /** The position of the release in the list. */

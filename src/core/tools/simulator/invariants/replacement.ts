@@ -4,17 +4,17 @@
  * reply, the store and the staging area must agree with it.
  */
 
-import type { KvApplication } from '../../../logic/kv/kv-application.js';
-import { REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.js';
-import type { Effect } from '../../../logic/kv/redis/model/effect.js';
-import { bytesOfValue } from '../../../logic/kv/redis/native-keys.js';
-import { keptNoteOf, stagingOf, type Phase } from '../../../logic/kv/redis/replacement.js';
-import type { Unit } from '../../../logic/redis-commands/batch/batch.js';
-import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.js';
-import type { Arguments } from '../../../logic/redis-commands/model/command.js';
-import { wrongType } from '../../../logic/redis-commands/model/errors.js';
-import type { Mark } from '../base/marks.js';
-import { InvariantViolation } from './invariant-violation.js';
+import type { KvApplication } from '../../../logic/kv/kv-application.ts';
+import { REPLACEMENT_DATABASE } from '../../../logic/kv/model/format-constants.ts';
+import type { Effect } from '../../../logic/kv/redis/model/effect.ts';
+import { bytesOfValue } from '../../../logic/kv/redis/native-keys.ts';
+import { keptNoteOf, stagingOf, type Phase } from '../../../logic/kv/redis/replacement.ts';
+import type { Unit } from '../../../logic/redis-commands/batch/batch.ts';
+import { HIDDEN } from '../../../logic/redis-commands/batch/hidden-commands.ts';
+import type { Arguments } from '../../../logic/redis-commands/model/command.ts';
+import { wrongType } from '../../../logic/redis-commands/model/errors.ts';
+import type { Mark } from '../base/marks.ts';
+import { InvariantViolation } from './invariant-violation.ts';
 
 /** No other client uses these keys, or the second database. */
 export const REPLACED_DATABASES = [0, 4];

@@ -16,11 +16,11 @@ import {
   formatBallot,
   ZERO_BALLOT,
   type Ballot,
-} from '../../../logic/omnipaxos/model/ballot.js';
-import type { Configuration } from '../../../base/membership.js';
-import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.js';
-import type { StorageBatch, StoredState } from '../../../logic/omnipaxos/model/storage-port.js';
-import { InvariantViolation, type InvariantNumber } from './invariant-violation.js';
+} from '../../../logic/omnipaxos/model/ballot.ts';
+import type { Configuration } from '../../../base/membership.ts';
+import { areEntriesEqual } from '../../../logic/omnipaxos/model/entry-equality.ts';
+import type { StorageBatch, StoredState } from '../../../logic/omnipaxos/model/storage-port.ts';
+import { InvariantViolation, type InvariantNumber } from './invariant-violation.ts';
 
 export class ShadowLog {
   promise: Ballot = ZERO_BALLOT;

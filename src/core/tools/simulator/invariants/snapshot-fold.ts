@@ -4,19 +4,19 @@
  * state.
  */
 
-import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { ByteWriter } from '../../../base/codec/byte-writer.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
+import type { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { ByteWriter } from '../../../base/codec/byte-writer.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
 import {
   readChunkHeader,
   SnapshotDecoder,
   SnapshotEncoder,
   type SnapshotHead,
-} from '../../../logic/wire/snapshot-codec.js';
-import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.js';
-import { areBytesEqual } from './entry-bytes.js';
-import { InvariantViolation } from './invariant-violation.js';
-import { OutcomeLog } from './outcome-log.js';
+} from '../../../logic/wire/snapshot-codec.ts';
+import { newStore, REPLAYING, type NewStateMachine } from '../base/workload.ts';
+import { areBytesEqual } from './entry-bytes.ts';
+import { InvariantViolation } from './invariant-violation.ts';
+import { OutcomeLog } from './outcome-log.ts';
 
 export class SnapshotFold {
   readonly #decided: readonly Uint8Array[];

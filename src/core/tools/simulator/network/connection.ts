@@ -6,8 +6,8 @@
  * the receiver always sees a sequence of whole frames. Nothing arrives after `end`.
  */
 
-import type { EventQueue } from '../base/event-queue.js';
-import type { Path } from './path.js';
+import type { EventQueue } from '../base/event-queue.ts';
+import type { Path } from './path.ts';
 
 /** A slow link delivers a frame in pieces of this size. */
 const PIECE_BYTES = 4_096;

@@ -5,11 +5,11 @@
  * A frame is never modified or partly dropped.
  */
 
-import { MAX_PEER_SEND_BUFFER_BYTES } from '../../../base/limits.js';
-import type { NetworkPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import type { Connection } from './connection.js';
-import type { Path } from './path.js';
+import { MAX_PEER_SEND_BUFFER_BYTES } from '../../../base/limits.ts';
+import type { NetworkPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import type { Connection } from './connection.ts';
+import type { Path } from './path.ts';
 
 /** A network event, reported for the run's trace and its coverage counters. */
 export interface NetworkEvent {

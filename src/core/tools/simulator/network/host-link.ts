@@ -5,7 +5,7 @@
  * the later frames of its own connection, but only slows down the others.
  */
 
-import type { EventQueue } from '../base/event-queue.js';
+import type { EventQueue } from '../base/event-queue.ts';
 
 /** TLS delivers a frame in records of this size. */
 const PIECE_BYTES = 16_384;

@@ -7,15 +7,15 @@
  * silent connection (N17) is not modelled.
  */
 
-import { backoff } from '../../../base/backoff.js';
+import { backoff } from '../../../base/backoff.ts';
 import {
   RECONNECT_BACKOFF_MAX_MS,
   RECONNECT_BACKOFF_MIN_MS,
   STABLE_LINK_MS,
-} from '../../../base/limits.js';
-import type { EventQueue } from '../base/event-queue.js';
-import type { Prng } from '../base/prng.js';
-import type { Connection } from './connection.js';
+} from '../../../base/limits.ts';
+import type { EventQueue } from '../base/event-queue.ts';
+import type { Prng } from '../base/prng.ts';
+import type { Connection } from './connection.ts';
 
 export interface LinkEndOptions {
   readonly queue: EventQueue;

@@ -5,7 +5,7 @@
  * cut both ways appears twice. Two nodes are connected only if neither direction is cut.
  */
 
-import type { Prng } from '../base/prng.js';
+import type { Prng } from '../base/prng.ts';
 
 /** One direction of a link. */
 export type CutLink = readonly [from: number, to: number];

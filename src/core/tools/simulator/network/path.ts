@@ -6,9 +6,9 @@
  * Every latency is drawn here, as a minimum plus an exponential delay.
  */
 
-import type { NetworkPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import type { Bottleneck } from './host-link.js';
+import type { NetworkPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import type { Bottleneck } from './host-link.ts';
 
 /** Temporary loss and latency on one path, in addition to the run's network-wide faults. */
 export interface LinkWeather {

@@ -10,15 +10,15 @@
  * frames. The reply to a handshake in the opposite direction always gets through.
  */
 
-import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.js';
-import type { EventQueue } from '../base/event-queue.js';
-import type { NetworkPlan } from '../base/plan.js';
-import type { Prng } from '../base/prng.js';
-import { Connection } from './connection.js';
-import { FrameFate, type NetworkEvent } from './frame-fate.js';
-import type { HostLink } from './host-link.js';
-import { LinkEnd } from './link-end.js';
-import { FAIR, Path, type LinkWeather } from './path.js';
+import { HANDSHAKE_TIMEOUT_MS } from '../../../base/limits.ts';
+import type { EventQueue } from '../base/event-queue.ts';
+import type { NetworkPlan } from '../base/plan.ts';
+import type { Prng } from '../base/prng.ts';
+import { Connection } from './connection.ts';
+import { FrameFate, type NetworkEvent } from './frame-fate.ts';
+import type { HostLink } from './host-link.ts';
+import { LinkEnd } from './link-end.ts';
+import { FAIR, Path, type LinkWeather } from './path.ts';
 
 export interface NetworkHandlers {
   /** Delivers the next chunk of a connection's stream. Frames may be split at any byte. */
@@ -40,7 +40,7 @@ export interface SimulatedNetworkOptions {
   readonly onEvent?: (event: NetworkEvent) => void;
 }
 
-export type { NetworkEvent } from './frame-fate.js';
+export type { NetworkEvent } from './frame-fate.ts';
 
 const US_PER_MS = 1_000;
 

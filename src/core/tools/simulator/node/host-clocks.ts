@@ -1,7 +1,7 @@
 /** The clocks of a simulated host, which outlive its processes. */
 
-import type { HostTime } from '../../../io/platform/ports/index.js';
-import type { EventQueue } from '../base/event-queue.js';
+import type { HostTime } from '../../../io/platform/ports/index.ts';
+import type { EventQueue } from '../base/event-queue.ts';
 
 export const FIRST_WALL_MS = 1_700_000_000_000;
 

@@ -5,8 +5,8 @@
  * to the next one.
  */
 
-import { MAX_PEER_FRAME_BYTES } from '../../../base/limits.js';
-import type { Message } from '../../../logic/omnipaxos/model/messages.js';
+import { MAX_PEER_FRAME_BYTES } from '../../../base/limits.ts';
+import type { Message } from '../../../logic/omnipaxos/model/messages.ts';
 import {
   decodePeerMessage,
   decodeRelay,
@@ -15,7 +15,7 @@ import {
   isRelayFrameKind,
   type FrameKind,
   type ReceivedSideMessage,
-} from '../../../logic/wire/index.js';
+} from '../../../logic/wire/index.ts';
 
 export type FromPeer =
   | { readonly kind: 'message'; readonly message: Message<Uint8Array> }

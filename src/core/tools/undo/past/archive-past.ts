@@ -1,9 +1,9 @@
 /** The past of a cluster as its archive has it. */
 
-import { advice, again, omnikv, type Advice } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { formatDuration } from '../../../base/text.js';
-import type { Client } from '../../../runtime/client/index.js';
+import { advice, again, omnikv, type Advice } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { formatDuration } from '../../../base/text.ts';
+import type { Client } from '../../../runtime/client/index.ts';
 import {
   archiveSource,
   awaitArchive,
@@ -23,10 +23,10 @@ import {
   type Flush,
   type Moment,
   type RecentFlushes,
-} from '../../archive/index.js';
-import type { ReadingKey } from '../../object-store/index.js';
-import { readAppliedIdx } from '../../redis-transfer/index.js';
-import { LIVE_HISTORY, type Entry, type FlushSearch, type OnEntry, type Past } from './past.js';
+} from '../../archive/index.ts';
+import type { ReadingKey } from '../../object-store/index.ts';
+import { readAppliedIdx } from '../../redis-transfer/index.ts';
+import { LIVE_HISTORY, type Entry, type FlushSearch, type OnEntry, type Past } from './past.ts';
 
 export interface ArchivePastOptions {
   readonly location: string;

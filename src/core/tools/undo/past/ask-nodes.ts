@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { errorIdOf } from '../../../base/errors.js';
-import type { Client } from '../../../runtime/client/index.js';
-import { readAppliedIdx } from '../../redis-transfer/index.js';
-import { NodeRecords, type NodeAnswer } from './node-records.js';
+import { errorIdOf } from '../../../base/errors.ts';
+import type { Client } from '../../../runtime/client/index.ts';
+import { readAppliedIdx } from '../../redis-transfer/index.ts';
+import { NodeRecords, type NodeAnswer } from './node-records.ts';
 
 export interface NodeAccess {
   /** For requests to the leader. It may outlast an election. */

@@ -1,19 +1,19 @@
 /** Decides which flush an undo takes back, and in which databases. */
 
-import { advice, again } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { lastOfEachDatabase } from '../../../logic/wire/kept-flushes.js';
+import { advice, again } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { lastOfEachDatabase } from '../../../logic/wire/kept-flushes.ts';
 import {
   formatTime,
   importBackup,
   type DatabaseChange,
   type Flush,
   type RecentFlushes,
-} from '../../archive/index.js';
-import type { Need } from './archive-past.js';
-import { cannotCarry } from './interval.js';
-import type { Past } from './past.js';
-import { isBefore, markFlush, type MarkedFlush, type Undo } from './undone-flushes.js';
+} from '../../archive/index.ts';
+import type { Need } from './archive-past.ts';
+import { cannotCarry } from './interval.ts';
+import type { Past } from './past.ts';
+import { isBefore, markFlush, type MarkedFlush, type Undo } from './undone-flushes.ts';
 
 /** What the user has chosen to undo. */
 export interface UndoTarget {

@@ -3,11 +3,11 @@
  * behind, and need no key and no access to a bucket.
  */
 
-import { errorIdOf, type OmnikvError } from '../../../base/errors.js';
-import type { ArchiveSource, Flush } from '../../archive/index.js';
-import type { ArchivePast, Need } from './archive-past.js';
-import { withoutArchive, type NodesPast } from './nodes-past.js';
-import { LIVE_HISTORY, type Past } from './past.js';
+import { errorIdOf, type OmnikvError } from '../../../base/errors.ts';
+import type { ArchiveSource, Flush } from '../../archive/index.ts';
+import type { ArchivePast, Need } from './archive-past.ts';
+import { withoutArchive, type NodesPast } from './nodes-past.ts';
+import { LIVE_HISTORY, type Past } from './past.ts';
 
 export interface Sources {
   readonly nodes: NodesPast;

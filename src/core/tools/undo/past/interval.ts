@@ -1,10 +1,10 @@
 /** Finds the past states that hold the jobs after a flush. */
 
-import { advice, again } from '../../../base/advice/index.js';
-import { OmnikvError } from '../../../base/errors.js';
-import { flushesOf, formatTime, type DatabaseChange, type Flush } from '../../archive/index.js';
-import type { Entry, Past } from './past.js';
-import { isBefore } from './undone-flushes.js';
+import { advice, again } from '../../../base/advice/index.ts';
+import { OmnikvError } from '../../../base/errors.ts';
+import { flushesOf, formatTime, type DatabaseChange, type Flush } from '../../archive/index.ts';
+import type { Entry, Past } from './past.ts';
+import { isBefore } from './undone-flushes.ts';
 
 /** What happened to some databases between a flush and its undo. */
 export interface Interval {

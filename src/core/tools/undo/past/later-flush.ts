@@ -1,11 +1,11 @@
 /** Finds out whether another flush has followed an undo that was interrupted after its exchange. */
 
-import { errorIdOf, reasonOf } from '../../../base/errors.js';
-import type { Flush } from '../../archive/index.js';
-import type { Need } from './archive-past.js';
-import { tryArchive, type Sources } from './choose-past.js';
-import type { Past } from './past.js';
-import { isBefore } from './undone-flushes.js';
+import { errorIdOf, reasonOf } from '../../../base/errors.ts';
+import type { Flush } from '../../archive/index.ts';
+import type { Need } from './archive-past.ts';
+import { tryArchive, type Sources } from './choose-past.ts';
+import type { Past } from './past.ts';
+import { isBefore } from './undone-flushes.ts';
 
 export type LaterFlush =
   | { readonly kind: 'none' }

@@ -1,14 +1,14 @@
 /** Merges what the nodes have recorded about recent flushes. Each knows only the entries that it has applied itself. */
 
-import { formatDuration } from '../../../base/text.js';
+import { formatDuration } from '../../../base/text.ts';
 import {
   omittedIdxOf,
   type FlushDropReason,
   type KeptFlushes,
   type RecordedChange,
-} from '../../../logic/wire/kept-flushes.js';
-import { flushesOf, type DatabaseChange, type Flush } from '../../archive/index.js';
-import { LIVE_HISTORY } from './past.js';
+} from '../../../logic/wire/kept-flushes.ts';
+import { flushesOf, type DatabaseChange, type Flush } from '../../archive/index.ts';
+import { LIVE_HISTORY } from './past.ts';
 
 /** `older` is a release that keeps nothing, and `silent` a node that has not answered. */
 export type NodeAnswer = KeptFlushes | 'silent';

@@ -1,12 +1,12 @@
 /** The past of a cluster as its nodes have kept it around recent flushes. Reading it appends nothing to the log (Y11). */
 
-import { advice, again, type Advice } from '../../../base/advice/index.js';
-import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.js';
-import { SNAPSHOT_DOWNLOAD_IDLE_MS } from '../../../base/limits.js';
-import { unsupportedFormat } from '../../../io/storage/format/storage-errors.js';
-import { KvStateMachine } from '../../../logic/kv/kv-state-machine.js';
-import { decodeCommand } from '../../../logic/kv/operations/command-codec.js';
-import { readLogPages } from '../../../runtime/client/archive-calls.js';
+import { advice, again, type Advice } from '../../../base/advice/index.ts';
+import { errorIdOf, OmnikvError, reasonOf } from '../../../base/errors.ts';
+import { SNAPSHOT_DOWNLOAD_IDLE_MS } from '../../../base/limits.ts';
+import { unsupportedFormat } from '../../../io/storage/format/storage-errors.ts';
+import { KvStateMachine } from '../../../logic/kv/kv-state-machine.ts';
+import { decodeCommand } from '../../../logic/kv/operations/command-codec.ts';
+import { readLogPages } from '../../../runtime/client/archive-calls.ts';
 import {
   importBackup,
   nearbyOf,
@@ -15,11 +15,11 @@ import {
   type Flush,
   type Moment,
   type RecentFlushes,
-} from '../../archive/index.js';
-import { downloadSnapshot, memorySource, nextTurn, readOpenSnapshot } from '../../backup/index.js';
-import { ALL_DATABASES } from '../../redis-transfer/index.js';
-import { askNodes, type NodeAccess } from './ask-nodes.js';
-import { NodeRecords } from './node-records.js';
+} from '../../archive/index.ts';
+import { downloadSnapshot, memorySource, nextTurn, readOpenSnapshot } from '../../backup/index.ts';
+import { ALL_DATABASES } from '../../redis-transfer/index.ts';
+import { askNodes, type NodeAccess } from './ask-nodes.ts';
+import { NodeRecords } from './node-records.ts';
 import {
   LIVE_HISTORY,
   type Entry,
@@ -27,7 +27,7 @@ import {
   type OnEntry,
   type Past,
   type ScopedEntry,
-} from './past.js';
+} from './past.ts';
 
 type Snapshot = ReturnType<NodeRecords['snapshotsBefore']>[number];
 

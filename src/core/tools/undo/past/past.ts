@@ -3,14 +3,14 @@
  * its nodes have kept. An undo reads both through this interface.
  */
 
-import type { OmnikvError } from '../../../base/errors.js';
+import type { OmnikvError } from '../../../base/errors.ts';
 import type {
   ArchiveSource,
   DatabaseChange,
   Flush,
   Moment,
   RecentFlushes,
-} from '../../archive/index.js';
+} from '../../archive/index.ts';
 
 export type Entry = Pick<Flush, 'history' | 'index'>;
 

@@ -1,8 +1,8 @@
 /** Tells from the changes after a flush whether it has been undone. */
 
-import type { ArchiveSource, DatabaseChange, Flush } from '../../archive/index.js';
-import { parsePlan, type ImportData } from '../../import/index.js';
-import { LIVE_HISTORY, type Entry, type Past } from './past.js';
+import type { ArchiveSource, DatabaseChange, Flush } from '../../archive/index.ts';
+import { parsePlan, type ImportData } from '../../import/index.ts';
+import { LIVE_HISTORY, type Entry, type Past } from './past.ts';
 
 type Origin = NonNullable<ImportData['undo']>;
 

@@ -3,8 +3,8 @@
  * them deleted. The general generator rarely builds such a group.
  */
 
-import { TIME_SLOT_MS, type Choices, type Command, type Generator } from '../choices.js';
-import { STREAMS } from './streams.js';
+import { TIME_SLOT_MS, type Choices, type Command, type Generator } from '../choices.ts';
+import { STREAMS } from './streams.ts';
 
 const KEY = 'x';
 const GROUP = [KEY, 'g'];

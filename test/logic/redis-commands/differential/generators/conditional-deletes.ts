@@ -1,4 +1,4 @@
-import type { Choices, Command, Generator } from '../choices.js';
+import type { Choices, Command, Generator } from '../choices.ts';
 
 const VALUES = ['a', 'A', 'b', '1', '01', '1.0', '', 'a\0', '\xff'];
 

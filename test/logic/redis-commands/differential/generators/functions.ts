@@ -1,7 +1,7 @@
 /** Libraries whose names and functions collide, with every kind of invalid header and registration. */
 
-import type { Choices, Generator } from '../choices.js';
-import type { WireReply } from '../exchange.js';
+import type { Choices, Generator } from '../choices.ts';
+import type { WireReply } from '../exchange.ts';
 
 const HEADERS = [
   '',

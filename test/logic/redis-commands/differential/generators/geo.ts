@@ -1,7 +1,7 @@
 /** Places in clusters of several sizes, also near the edges of the map, and searches of every kind. */
 
-import type { Choices, Command, Generator } from '../choices.js';
-import type { WireReply } from '../exchange.js';
+import type { Choices, Command, Generator } from '../choices.ts';
+import type { WireReply } from '../exchange.ts';
 
 const HUBS = [
   [13.4, 52.5],

@@ -1,4 +1,4 @@
-import type { Generator } from '../choices.js';
+import type { Generator } from '../choices.ts';
 
 /** A group that reads while entries are added, deleted and trimmed, which its counters must follow. */
 export const GROUP_PROGRESS: Generator = {

@@ -1,5 +1,5 @@
-import { TIME_SLOT_MS, type Choices, type Generator, type Normalizer } from '../choices.js';
-import { HASHES } from './hashes.js';
+import { TIME_SLOT_MS, type Choices, type Generator, type Normalizer } from '../choices.ts';
+import { HASHES } from './hashes.ts';
 
 const FORMATS = [
   ['HEXPIRE', 'EX', 1_000, false],

@@ -1,5 +1,5 @@
-import type { Generator } from '../choices.js';
-import { shapeOf, unordered, unorderedPage } from '../normalizers.js';
+import type { Generator } from '../choices.ts';
+import { shapeOf, unordered, unorderedPage } from '../normalizers.ts';
 
 export const HASHES: Generator = {
   next(c) {

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 
-import type { Choices, Command, Generator } from '../choices.js';
+import type { Choices, Command, Generator } from '../choices.ts';
 
 /** The first is a native key in database 0, and the last is not. */
 const COUNTERS = ['visitors', 'day:1', 'day:2', '\xff\xfe'];

@@ -1,12 +1,12 @@
-import type { Generator } from '../choices.js';
-import { HASHES } from './hashes.js';
-import { ANY_KEYS } from './keys.js';
-import { LISTS } from './lists.js';
-import { RANKS } from './ranks.js';
-import { SETS } from './sets.js';
-import { SORTED_SETS } from './sorted-sets.js';
-import { STREAMS } from './streams.js';
-import { STRINGS } from './strings.js';
+import type { Generator } from '../choices.ts';
+import { HASHES } from './hashes.ts';
+import { ANY_KEYS } from './keys.ts';
+import { LISTS } from './lists.ts';
+import { RANKS } from './ranks.ts';
+import { SETS } from './sets.ts';
+import { SORTED_SETS } from './sorted-sets.ts';
+import { STREAMS } from './streams.ts';
+import { STRINGS } from './strings.ts';
 
 const COMMON = [ANY_KEYS, STRINGS, HASHES, LISTS, SETS];
 

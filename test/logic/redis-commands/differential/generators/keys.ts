@@ -4,9 +4,9 @@ import {
   type Command,
   type Generator,
   type Normalizer,
-} from '../choices.js';
-import type { WireReply } from '../exchange.js';
-import { shapeOf, unordered, unorderedPage } from '../normalizers.js';
+} from '../choices.ts';
+import type { WireReply } from '../exchange.ts';
+import { shapeOf, unordered, unorderedPage } from '../normalizers.ts';
 
 export const ANY_KEYS: Generator = {
   next: (c) => c.prng.pick([expiry, expiry, keys, databases, sort])(c),

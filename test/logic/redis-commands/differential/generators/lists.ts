@@ -1,4 +1,4 @@
-import type { Choices, Command, Generator } from '../choices.js';
+import type { Choices, Command, Generator } from '../choices.ts';
 
 export const LISTS: Generator = {
   next: (c) => (c.prng.chance(0.3) ? pops(c) : elements(c)),

@@ -1,5 +1,5 @@
-import type { Generator } from '../choices.js';
-import { unorderedPage } from '../normalizers.js';
+import type { Generator } from '../choices.ts';
+import { unorderedPage } from '../normalizers.ts';
 
 /** The options that older commands have gained since Redis 7.2. */
 export const NEWER_OPTIONS: Generator = {

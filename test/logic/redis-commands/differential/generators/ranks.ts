@@ -1,4 +1,4 @@
-import type { Generator } from '../choices.js';
+import type { Generator } from '../choices.ts';
 
 /** The option WITHSCORE, which Redis 7.0 lacks. */
 export const RANKS: Generator = {

@@ -1,4 +1,4 @@
-import { KEYS, type Generator } from '../choices.js';
+import { KEYS, type Generator } from '../choices.ts';
 
 /** Writes that seldom succeed among the other random commands, so that their events would be missed. */
 export const RARE_WRITES: Generator = {

@@ -3,8 +3,8 @@
  * score. The general generator rarely reaches these cases for each combination of options.
  */
 
-import type { Choices, Command, Generator } from '../choices.js';
-import { SORTED_SETS } from './sorted-sets.js';
+import type { Choices, Command, Generator } from '../choices.ts';
+import { SORTED_SETS } from './sorted-sets.ts';
 
 const KEY = 'z';
 const CONDITIONS = [[], ['NX'], ['XX'], ['GT'], ['LT'], ['XX', 'GT'], ['XX', 'LT']];

@@ -1,6 +1,6 @@
-import type { Choices, Command, Generator } from '../choices.js';
-import type { WireReply } from '../exchange.js';
-import { shapeOf, unorderedPage } from '../normalizers.js';
+import type { Choices, Command, Generator } from '../choices.ts';
+import type { WireReply } from '../exchange.ts';
+import { shapeOf, unorderedPage } from '../normalizers.ts';
 
 const ODD_SCORES =
   'inf -inf +inf Infinity nan 1e308 -1e308 1e309 1e-320 1e-400 0e5 0x10 -0x1.8p-2 0x 1e17 1e-5 ' +

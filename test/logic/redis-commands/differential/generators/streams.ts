@@ -1,5 +1,5 @@
-import { TIME_SLOT_MS, type Choices, type Command, type Generator } from '../choices.js';
-import type { WireReply } from '../exchange.js';
+import { TIME_SLOT_MS, type Choices, type Command, type Generator } from '../choices.ts';
+import type { WireReply } from '../exchange.ts';
 
 const MAX = '18446744073709551615';
 const ODD_IDS = [

@@ -1,4 +1,4 @@
-import type { Choices, Command, Generator } from '../choices.js';
+import type { Choices, Command, Generator } from '../choices.ts';
 
 export const STRINGS: Generator = {
   next: (choices) => choices.prng.pick([values, values, counters, bits])(choices),

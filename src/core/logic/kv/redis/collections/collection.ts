@@ -6,11 +6,11 @@
  * nodes and survive a snapshot. No operation on one element takes time in proportion to the size.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Lifetime } from '../../model/expiry.js';
-import type { FieldExpiries } from './field-expiries.js';
-import type { SmallContent } from './leaf.js';
-import type { Page } from './name-index.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Lifetime } from '../../model/expiry.ts';
+import type { FieldExpiries } from './field-expiries.ts';
+import type { SmallContent } from './leaf.ts';
+import type { Page } from './name-index.ts';
 
 export type { Page };
 

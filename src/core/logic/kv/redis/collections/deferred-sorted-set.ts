@@ -4,12 +4,12 @@
  * state itself never holds such a set.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
-import { MIN_BULK_SIZE } from './item-batch.js';
-import type { SmallContent } from './leaf.js';
-import { MAX_FLAT_SIZE } from './name-index.js';
-import { sizeBytesOf, storedBytesOf } from './usage.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.ts';
+import { MIN_BULK_SIZE } from './item-batch.ts';
+import type { SmallContent } from './leaf.ts';
+import { MAX_FLAT_SIZE } from './name-index.ts';
+import { sizeBytesOf, storedBytesOf } from './usage.ts';
 
 /** The first command that needs the order sorts all of these, so this bounds its delay. */
 const MAX_DEFERRED_SCORES = 2_048;

@@ -5,11 +5,11 @@
  * on, and clock entries remove it later (G59).
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { ENDLESS, isDue, NO_EXPIRY, type Expiry, type Lifetime } from '../../model/expiry.js';
-import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item } from './leaf.js';
-import { hashOfName, indexOfItems, MAX_FLAT_SIZE, nameOf } from './name-index.js';
-import { PackedTree } from './packed-tree.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { ENDLESS, isDue, NO_EXPIRY, type Expiry, type Lifetime } from '../../model/expiry.ts';
+import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item } from './leaf.ts';
+import { hashOfName, indexOfItems, MAX_FLAT_SIZE, nameOf } from './name-index.ts';
+import { PackedTree } from './packed-tree.ts';
 
 /** The score of an item is its expiry, and the value has the digits of its Unix time, if any. */
 const BY_EXPIRY = new LeafFormat({ hasValue: true, hasScore: true });

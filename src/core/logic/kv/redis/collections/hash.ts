@@ -6,11 +6,11 @@
  * sorted in place, and stays flat a little beyond the limit.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { ENDLESS, NO_EXPIRY, type Lifetime } from '../../model/expiry.js';
-import type { Hash, HashEdit, HashField, Page } from './collection.js';
-import { FieldExpiries } from './field-expiries.js';
-import { ItemBatch } from './item-batch.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { ENDLESS, NO_EXPIRY, type Lifetime } from '../../model/expiry.ts';
+import type { Hash, HashEdit, HashField, Page } from './collection.ts';
+import { FieldExpiries } from './field-expiries.ts';
+import { ItemBatch } from './item-batch.ts';
 import {
   isSmall,
   itemOf,
@@ -18,7 +18,7 @@ import {
   MAX_LOOSE_SIZE,
   type Item,
   type SmallContent,
-} from './leaf.js';
+} from './leaf.ts';
 import {
   hashOfName,
   hashOfRange,
@@ -26,9 +26,9 @@ import {
   MAX_FLAT_SIZE,
   pageOfFlat,
   pageOfIndex,
-} from './name-index.js';
-import { PackedTree } from './packed-tree.js';
-import { FIELD_EXPIRY_BYTES, sizeBytesOf, STORED_EXPIRY_BYTES, storedBytesOf } from './usage.js';
+} from './name-index.ts';
+import { PackedTree } from './packed-tree.ts';
+import { FIELD_EXPIRY_BYTES, sizeBytesOf, STORED_EXPIRY_BYTES, storedBytesOf } from './usage.ts';
 
 export const FLAT_HASH = new LeafFormat({ hasValue: true });
 const INDEXED = new LeafFormat({ hasValue: true, hasHash: true });

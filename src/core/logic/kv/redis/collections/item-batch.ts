@@ -8,9 +8,9 @@ import {
   fastViewOf,
   readByteString,
   type ByteString,
-} from '../../../../base/codec/byte-string.js';
-import { MAX_LENGTH_BYTES, weightOf, type Item, type LeafFormat } from './leaf.js';
-import { sortedPositionsOf } from './number-sort.js';
+} from '../../../../base/codec/byte-string.ts';
+import { MAX_LENGTH_BYTES, weightOf, type Item, type LeafFormat } from './leaf.ts';
+import { sortedPositionsOf } from './number-sort.ts';
 
 /** Fewer edits than this are faster one by one. */
 export const MIN_BULK_SIZE = 32;

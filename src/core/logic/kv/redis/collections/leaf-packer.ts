@@ -3,10 +3,10 @@ import {
   readByteString,
   writeByteString,
   type ByteString,
-} from '../../../../base/codec/byte-string.js';
-import type { ItemBatch } from './item-batch.js';
-import { MAX_LOOSE_CONTENT_BYTES, weightOf, type Item, type LeafFormat } from './leaf.js';
-import { fitsLeaf, type TreeNode } from './tree-nodes.js';
+} from '../../../../base/codec/byte-string.ts';
+import type { ItemBatch } from './item-batch.ts';
+import { MAX_LOOSE_CONTENT_BYTES, weightOf, type Item, type LeafFormat } from './leaf.ts';
+import { fitsLeaf, type TreeNode } from './tree-nodes.ts';
 
 /** This holds a full leaf and any further item. A packer must be flushed before another one is used. */
 const scratch = fastViewOf(new Uint8Array(2 * MAX_LOOSE_CONTENT_BYTES));

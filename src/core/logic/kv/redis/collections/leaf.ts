@@ -7,7 +7,7 @@
  * the bytes of the edit that adds the item, so a snapshot can copy them.
  */
 
-import { writeByteString, type ByteString } from '../../../../base/codec/byte-string.js';
+import { writeByteString, type ByteString } from '../../../../base/codec/byte-string.ts';
 
 export interface Item {
   readonly name: ByteString;

@@ -1,10 +1,10 @@
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { List, ListEdit } from './collection.js';
-import { itemOf, LeafFormat, type SmallContent } from './leaf.js';
-import { nameOf } from './name-index.js';
-import { PackedTree } from './packed-tree.js';
-import { fitsLeaf } from './tree-nodes.js';
-import { sizeBytesOf, storedBytesOf } from './usage.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { List, ListEdit } from './collection.ts';
+import { itemOf, LeafFormat, type SmallContent } from './leaf.ts';
+import { nameOf } from './name-index.ts';
+import { PackedTree } from './packed-tree.ts';
+import { fitsLeaf } from './tree-nodes.ts';
+import { sizeBytesOf, storedBytesOf } from './usage.ts';
 
 export const LIST = new LeafFormat({});
 

@@ -3,10 +3,10 @@
  * of its index. One that shrinks keeps its index until its order is read, because it may well grow again.
  */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import type { MemberSet, Page, SetEdit } from './collection.js';
-import { ItemBatch } from './item-batch.js';
-import { itemOf, LeafFormat, MAX_LOOSE_SIZE, MAX_SMALL_SIZE, type SmallContent } from './leaf.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import type { MemberSet, Page, SetEdit } from './collection.ts';
+import { ItemBatch } from './item-batch.ts';
+import { itemOf, LeafFormat, MAX_LOOSE_SIZE, MAX_SMALL_SIZE, type SmallContent } from './leaf.ts';
 import {
   hashOfName,
   indexOfItems,
@@ -14,9 +14,9 @@ import {
   nameOf,
   pageOfFlat,
   pageOfIndex,
-} from './name-index.js';
-import { PackedTree } from './packed-tree.js';
-import { sizeBytesOf, storedBytesOf } from './usage.js';
+} from './name-index.ts';
+import { PackedTree } from './packed-tree.ts';
+import { sizeBytesOf, storedBytesOf } from './usage.ts';
 
 export const FLAT_SET = new LeafFormat({});
 const INDEXED = new LeafFormat({ hasHash: true });

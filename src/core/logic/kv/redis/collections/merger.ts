@@ -3,11 +3,11 @@
  * edits no node, but creates new ones on the paths to the changes.
  */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import type { ItemBatch } from './item-batch.js';
-import { compareName, type Item } from './leaf.js';
-import { LeafPacker } from './leaf-packer.js';
-import { Branch, compareFirst, MAX_WIDTH, type NodeEditor } from './tree-nodes.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ItemBatch } from './item-batch.ts';
+import { compareName, type Item } from './leaf.ts';
+import { LeafPacker } from './leaf-packer.ts';
+import { Branch, compareFirst, MAX_WIDTH, type NodeEditor } from './tree-nodes.ts';
 
 export interface Changes {
   readonly batch: ItemBatch;

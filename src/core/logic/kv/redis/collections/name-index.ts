@@ -6,10 +6,10 @@
  * Clients can observe this order, so the hash function belongs to the format (O3).
  */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import { ItemBatch } from './item-batch.js';
-import { itemOf, type Item, type LeafFormat } from './leaf.js';
-import { PackedTree } from './packed-tree.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { ItemBatch } from './item-batch.ts';
+import { itemOf, type Item, type LeafFormat } from './leaf.ts';
+import { PackedTree } from './packed-tree.ts';
 
 /** A page of a scan. `cursor` continues the scan on any node, and is 0 at its end. */
 export interface Page<Item> {

@@ -6,8 +6,8 @@
  * The shape depends on the history of edits, and differs between nodes. No result depends on it.
  */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import { MIN_BULK_SIZE, type ItemBatch } from './item-batch.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { MIN_BULK_SIZE, type ItemBatch } from './item-batch.ts';
 import {
   endOfString,
   isSmall,
@@ -19,9 +19,9 @@ import {
   type Item,
   type LeafFormat,
   type SmallContent,
-} from './leaf.js';
-import { LeafPacker } from './leaf-packer.js';
-import { Merger, type Changes } from './merger.js';
+} from './leaf.ts';
+import { LeafPacker } from './leaf-packer.ts';
+import { Merger, type Changes } from './merger.ts';
 import {
   Branch,
   compareFirst,
@@ -30,7 +30,7 @@ import {
   NodeEditor,
   sumOf,
   type TreeNode,
-} from './tree-nodes.js';
+} from './tree-nodes.ts';
 
 const MAX_ITEMS_PER_CHANGE = 24;
 

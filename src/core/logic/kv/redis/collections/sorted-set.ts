@@ -1,9 +1,9 @@
 /** A sorted set is a tree in rank order. Unless it is flat, it also has an index by member. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.js';
-import { ItemBatch } from './item-batch.js';
-import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item, type SmallContent } from './leaf.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.ts';
+import { ItemBatch } from './item-batch.ts';
+import { itemOf, LeafFormat, MAX_LOOSE_SIZE, type Item, type SmallContent } from './leaf.ts';
 import {
   hashOfName,
   indexOfItems,
@@ -11,9 +11,9 @@ import {
   pageOfFlat,
   pageOfIndex,
   withHash,
-} from './name-index.js';
-import { PackedTree } from './packed-tree.js';
-import { sizeBytesOf, storedBytesOf } from './usage.js';
+} from './name-index.ts';
+import { PackedTree } from './packed-tree.ts';
+import { sizeBytesOf, storedBytesOf } from './usage.ts';
 
 /** Both trees have a copy of a packed member. A longer one takes less memory if they share it. */
 const maxPackedBytes = 96;

@@ -1,7 +1,7 @@
 /** The nodes of a `PackedTree`, and how they are edited, split and merged. */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import { compareName, copyOf, spliced, weightOf, type Item, type LeafFormat } from './leaf.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { compareName, copyOf, spliced, weightOf, type Item, type LeafFormat } from './leaf.ts';
 
 /**
  * Every edit copies its leaf, and a search walks it. The leaf of a collection that was small until now is

@@ -3,7 +3,7 @@
  * belong to the format (O3). Small elements take much less memory than they count.
  */
 
-import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from './name-index.js';
+import { MAX_FLAT_MEMBERS, MAX_FLAT_SIZE } from './name-index.ts';
 
 type PackedType = 'hash' | 'list' | 'set' | 'zset';
 

@@ -1,9 +1,9 @@
 /** The keys of a database in the order of their expiries. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
-import { itemOf, LeafFormat, type Item } from '../collections/leaf.js';
-import { PackedTree } from '../collections/packed-tree.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { NO_EXPIRY, type Expiry } from '../../model/expiry.ts';
+import { itemOf, LeafFormat, type Item } from '../collections/leaf.ts';
+import { PackedTree } from '../collections/packed-tree.ts';
 
 export interface Expiring {
   readonly expiry: Expiry;

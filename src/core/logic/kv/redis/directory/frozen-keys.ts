@@ -4,14 +4,14 @@
  * key. It thus holds memory only for keys that have changed, and only until it has passed them.
  */
 
-import { compareNamed, type Named } from '../collections/name-index.js';
-import { END } from './hash-order.js';
+import { compareNamed, type Named } from '../collections/name-index.ts';
+import { END } from './hash-order.ts';
 import {
   KeyDirectory,
   type DirectoryWatcher,
   type RecordSink,
   type StoredKey,
-} from './key-directory.js';
+} from './key-directory.ts';
 
 export class FrozenKeys implements DirectoryWatcher, Iterable<StoredKey> {
   readonly #live: KeyDirectory;

@@ -6,8 +6,8 @@
  * it, and is valid until the order changes.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { Arena } from '../../table/arena.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { Arena } from '../../table/arena.ts';
 
 /** A block is its count, followed by a hash, a row and a generation for each key. */
 const BLOCK_WORDS = 1_024;

@@ -3,16 +3,16 @@
  * other an object on the heap. Both are stored under a row: a number that is local to this node.
  */
 
-import { assert } from '../../../../base/assert.js';
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import { RowBlock } from '../../table/row-block.js';
-import { MAX_SLOT_VALUE_BYTES, RowValues } from '../../table/row-values.js';
-import { ValueBuffer } from '../../table/value-buffer.js';
-import type { Named, Page } from '../collections/name-index.js';
-import type { CollectionOf, RedisValue } from '../model/effect.js';
-import { isCollection, isString } from '../model/values.js';
-import type { Stream } from '../stream/stream.js';
-import { END, HashOrder } from './hash-order.js';
+import { assert } from '../../../../base/assert.ts';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { RowBlock } from '../../table/row-block.ts';
+import { MAX_SLOT_VALUE_BYTES, RowValues } from '../../table/row-values.ts';
+import { ValueBuffer } from '../../table/value-buffer.ts';
+import type { Named, Page } from '../collections/name-index.ts';
+import type { CollectionOf, RedisValue } from '../model/effect.ts';
+import { isCollection, isString } from '../model/values.ts';
+import type { Stream } from '../stream/stream.ts';
+import { END, HashOrder } from './hash-order.ts';
 import {
   bodyOffsetOf,
   compareKey,
@@ -26,7 +26,7 @@ import {
   writeRecord,
   type QueueType,
   type StoredEntry,
-} from './record.js';
+} from './record.ts';
 
 /** A key's object, or a view of its record, which is valid until the directory changes. */
 export type StoredKey = StoredEntry | Uint8Array;

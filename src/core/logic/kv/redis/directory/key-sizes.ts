@@ -1,13 +1,13 @@
 /** What Redis keys count under the quota, and take in memory. All figures depend only on the content. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { SpaceUse } from '../../model/eviction.js';
-import { NO_EXPIRY, type Expiry } from '../../model/expiry.js';
-import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
-import { sizeBytesOf, storedBytesOf } from '../collections/usage.js';
-import type { RedisValue } from '../model/effect.js';
-import { fieldExpiriesOf, isString, usageOf } from '../model/values.js';
-import { smallContentOf, type RecordHead } from './record.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { SpaceUse } from '../../model/eviction.ts';
+import { NO_EXPIRY, type Expiry } from '../../model/expiry.ts';
+import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.ts';
+import { sizeBytesOf, storedBytesOf } from '../collections/usage.ts';
+import type { RedisValue } from '../model/effect.ts';
+import { fieldExpiriesOf, isString, usageOf } from '../model/values.ts';
+import { smallContentOf, type RecordHead } from './record.ts';
 
 export interface KeySizes extends SpaceUse {
   /** The estimated size of the key in a snapshot. */

@@ -12,13 +12,13 @@ import {
   readByteString,
   writeByteString,
   type ByteString,
-} from '../../../../base/codec/byte-string.js';
-import { NO_EXPIRY, type Lifetime } from '../../model/expiry.js';
-import { StoredHash } from '../collections/hash.js';
-import { MAX_SMALL_CONTENT_BYTES, type SmallContent } from '../collections/leaf.js';
-import type { Named } from '../collections/name-index.js';
-import type { RedisValue } from '../model/effect.js';
-import { collectionOfContent, fieldExpiriesOf } from '../model/values.js';
+} from '../../../../base/codec/byte-string.ts';
+import { NO_EXPIRY, type Lifetime } from '../../model/expiry.ts';
+import { StoredHash } from '../collections/hash.ts';
+import { MAX_SMALL_CONTENT_BYTES, type SmallContent } from '../collections/leaf.ts';
+import type { Named } from '../collections/name-index.ts';
+import type { RedisValue } from '../model/effect.ts';
+import { collectionOfContent, fieldExpiriesOf } from '../model/values.ts';
 
 export interface RedisEntry extends Lifetime {
   readonly value: RedisValue;

@@ -1,16 +1,16 @@
 /** The encoding of edits, in log entries and in snapshots: a tag, followed by the edit's fields. */
 
-import type { ByteReader } from '../../../../base/codec/byte-reader.js';
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ByteWriter } from '../../../../base/codec/byte-writer.js';
-import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
-import { readExpiry, writeExpiry, type Lifetime } from '../../model/expiry.js';
-import { MAX_REDIS_VALUE_BYTES } from '../../model/format-constants.js';
-import { FLAT_HASH } from '../collections/hash.js';
-import type { LeafFormat } from '../collections/leaf.js';
-import { LIST } from '../collections/list.js';
-import type { CollectionType, Edit } from './effect.js';
-import { STREAM_EDIT_FORMATS } from '../stream/edit.js';
+import type { ByteReader } from '../../../../base/codec/byte-reader.ts';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ByteWriter } from '../../../../base/codec/byte-writer.ts';
+import { DecodeFailure } from '../../../../base/codec/decode-failure.ts';
+import { readExpiry, writeExpiry, type Lifetime } from '../../model/expiry.ts';
+import { MAX_REDIS_VALUE_BYTES } from '../../model/format-constants.ts';
+import { FLAT_HASH } from '../collections/hash.ts';
+import type { LeafFormat } from '../collections/leaf.ts';
+import { LIST } from '../collections/list.ts';
+import type { CollectionType, Edit } from './effect.ts';
+import { STREAM_EDIT_FORMATS } from '../stream/edit.ts';
 
 export interface EditFormat<Of> {
   /** From 16 to 255. Effects use the lower tags. */

@@ -3,7 +3,7 @@
  * so the behaviour of commands and scripts is no part of the disk format.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
 import type {
   Hash,
   HashEdit,
@@ -13,11 +13,11 @@ import type {
   SetEdit,
   SortedSet,
   SortedSetEdit,
-} from '../collections/collection.js';
-import type { SmallContent } from '../collections/leaf.js';
-import type { StreamEdit } from '../stream/edit.js';
-import type { Stream } from '../stream/stream.js';
-import type { StringValue } from '../../model/paged-string.js';
+} from '../collections/collection.ts';
+import type { SmallContent } from '../collections/leaf.ts';
+import type { StreamEdit } from '../stream/edit.ts';
+import type { Stream } from '../stream/stream.ts';
+import type { StringValue } from '../../model/paged-string.ts';
 
 export type Collection = Hash | List | MemberSet | SortedSet | Stream;
 export type CollectionType = Collection['type'];

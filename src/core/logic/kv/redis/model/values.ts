@@ -1,11 +1,11 @@
 /** The rules for Redis values that applying an effect and the leader's execution share. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { ENDLESS, expiryOfTtl, type Lifetime } from '../../model/expiry.js';
-import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.js';
-import { MIN_BULK_SIZE } from '../collections/item-batch.js';
-import type { Editable, Extensible, Hash } from '../collections/collection.js';
-import { EDIT_FORMATS } from './edit-codec.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { ENDLESS, expiryOfTtl, type Lifetime } from '../../model/expiry.ts';
+import { KEY_OVERHEAD_BYTES } from '../../model/format-constants.ts';
+import { MIN_BULK_SIZE } from '../collections/item-batch.ts';
+import type { Editable, Extensible, Hash } from '../collections/collection.ts';
+import { EDIT_FORMATS } from './edit-codec.ts';
 import type {
   Collection,
   CollectionOf,
@@ -13,15 +13,15 @@ import type {
   Edit,
   Effect,
   RedisValue,
-} from './effect.js';
-import { FLAT_HASH, StoredHash } from '../collections/hash.js';
-import type { LeafFormat, SmallContent } from '../collections/leaf.js';
-import { LIST, StoredList } from '../collections/list.js';
-import { FLAT_SET, StoredSet } from '../collections/member-set.js';
-import { PackedTree } from '../collections/packed-tree.js';
-import { BY_RANK, StoredSortedSet } from '../collections/sorted-set.js';
-import { Stream } from '../stream/stream.js';
-import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from '../../model/paged-string.js';
+} from './effect.ts';
+import { FLAT_HASH, StoredHash } from '../collections/hash.ts';
+import type { LeafFormat, SmallContent } from '../collections/leaf.ts';
+import { LIST, StoredList } from '../collections/list.ts';
+import { FLAT_SET, StoredSet } from '../collections/member-set.ts';
+import { PackedTree } from '../collections/packed-tree.ts';
+import { BY_RANK, StoredSortedSet } from '../collections/sorted-set.ts';
+import { Stream } from '../stream/stream.ts';
+import { MAX_UNPAGED_BYTES, PagedString, type StringValue } from '../../model/paged-string.ts';
 
 interface TypeRules<Type extends CollectionType> {
   readonly create: () => CollectionOf<Type>;

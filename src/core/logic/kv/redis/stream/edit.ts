@@ -1,11 +1,11 @@
 /** The edits of a stream and their encoding. Edits carry all ids and times, so applying reads no clock. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { DecodeFailure } from '../../../../base/codec/decode-failure.js';
-import { optional, record, uint, type Field, type Fields } from '../../../../base/codec/fields.js';
-import { MAX_REDIS_KEY_BYTES, MAX_STREAM_ENTRY_BYTES } from '../../model/format-constants.js';
-import { isLeafOfEntries, type StreamEntry } from './entry.js';
-import { ID_BYTES, type StreamId } from './id.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { DecodeFailure } from '../../../../base/codec/decode-failure.ts';
+import { optional, record, uint, type Field, type Fields } from '../../../../base/codec/fields.ts';
+import { MAX_REDIS_KEY_BYTES, MAX_STREAM_ENTRY_BYTES } from '../../model/format-constants.ts';
+import { isLeafOfEntries, type StreamEntry } from './entry.ts';
+import { ID_BYTES, type StreamId } from './id.ts';
 
 export interface StreamCounters {
   /** The highest id that the stream has had. */

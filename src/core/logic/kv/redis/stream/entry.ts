@@ -5,9 +5,9 @@
  * An entry begins with its id, so `entry < id` holds exactly if the entry's id is below `id`.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { LeafFormat, startOfString } from '../collections/leaf.js';
-import { ID_BYTES, type StreamId } from './id.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { LeafFormat, startOfString } from '../collections/leaf.ts';
+import { ID_BYTES, type StreamId } from './id.ts';
 
 export type StreamEntry = ByteString;
 

@@ -3,11 +3,11 @@
  * the group's name first. A fork therefore takes constant time however many groups there are.
  */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import { Tree } from './tree.js';
-import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.js';
-import { consumerEdit, type Consumer, type Group, type GroupEdit, type Pending } from './edit.js';
-import { MAX_ID, MIN_ID, type StreamId } from './id.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { Tree } from './tree.ts';
+import { GROUPS_BYTES, GROUP_RECORD_BYTES, PENDING_BYTES } from '../collections/usage.ts';
+import { consumerEdit, type Consumer, type Group, type GroupEdit, type Pending } from './edit.ts';
+import { MAX_ID, MIN_ID, type StreamId } from './id.ts';
 
 /** Consecutive records of a tree. A span is stale after an edit. */
 export class Span<Item> {

@@ -3,7 +3,7 @@
  * An id is held as 16 big-endian bytes in a string, so that `<` and `===` compare ids.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
 
 export type StreamId = ByteString;
 

@@ -1,15 +1,15 @@
 /** A Redis stream: its entries in the order of their ids, its counters and its consumer groups. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Editable, Extensible } from '../collections/collection.js';
-import { copyOf, itemOf } from '../collections/leaf.js';
-import { nameOf } from '../collections/name-index.js';
-import { PackedTree } from '../collections/packed-tree.js';
-import { ELEMENT_BYTES, STREAM_BYTES } from '../collections/usage.js';
-import type { StreamCounters, StreamEdit } from './edit.js';
-import { ENTRIES, idOfEntry, type StreamEntry } from './entry.js';
-import { Groups, type ReadonlyGroups } from './groups.js';
-import { ID_BYTES, MIN_ID, type StreamId } from './id.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Editable, Extensible } from '../collections/collection.ts';
+import { copyOf, itemOf } from '../collections/leaf.ts';
+import { nameOf } from '../collections/name-index.ts';
+import { PackedTree } from '../collections/packed-tree.ts';
+import { ELEMENT_BYTES, STREAM_BYTES } from '../collections/usage.ts';
+import type { StreamCounters, StreamEdit } from './edit.ts';
+import { ENTRIES, idOfEntry, type StreamEntry } from './entry.ts';
+import { Groups, type ReadonlyGroups } from './groups.ts';
+import { ID_BYTES, MIN_ID, type StreamId } from './id.ts';
 
 const NO_GROUPS: ReadonlyGroups = new Groups();
 

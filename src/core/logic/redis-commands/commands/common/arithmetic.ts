@@ -1,17 +1,17 @@
 /** The sums of the counters in strings and in hashes. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { isI64 } from '../../../kv/model/signed.js';
-import { bigIntegerOf, parseSmallInteger } from '../../model/arguments.js';
-import type { Meter } from '../../model/command.js';
-import { NOT_A_FLOAT } from '../../model/double.js';
-import { CommandError, NOT_AN_INTEGER } from '../../model/errors.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { isI64 } from '../../../kv/model/signed.ts';
+import { bigIntegerOf, parseSmallInteger } from '../../model/arguments.ts';
+import type { Meter } from '../../model/command.ts';
+import { NOT_A_FLOAT } from '../../model/double.ts';
+import { CommandError, NOT_AN_INTEGER } from '../../model/errors.ts';
 import {
   addLongDoubles,
   formatLongDouble,
   parseLongDouble,
   type LongDouble,
-} from '../../model/long-double.js';
+} from '../../model/long-double.ts';
 
 /** An exact 64-bit integer, which is a bigint only if it is large. */
 export type Integer = number | bigint;

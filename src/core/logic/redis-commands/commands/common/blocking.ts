@@ -1,12 +1,12 @@
 /** What the popping commands of lists and sorted sets share, with and without blocking. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { CollectionOf } from '../../../kv/redis/model/effect.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerFrom } from '../../model/arguments.js';
-import type { Command, Context } from '../../model/command.js';
-import { doubleOf } from '../../model/double.js';
-import { CommandError } from '../../model/errors.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { CollectionOf } from '../../../kv/redis/model/effect.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerFrom } from '../../model/arguments.ts';
+import type { Command, Context } from '../../model/command.ts';
+import { doubleOf } from '../../model/double.ts';
+import { CommandError } from '../../model/errors.ts';
 
 /** The declaration of a command whose keys are followed by a timeout. */
 export const BLOCKS_ON_KEYS: Partial<Command> = {

@@ -1,13 +1,13 @@
 /** What the loops of commands charge the meter. A charge of 1 stands for 10 to 20 ns. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.js';
-import { MAX_FLAT_MEMBERS } from '../../../kv/redis/collections/name-index.js';
-import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
-import type { RedisValue } from '../../../kv/redis/model/effect.js';
-import type { Meter } from '../../model/command.js';
-import type { StringValue } from '../../../kv/model/paged-string.js';
-import { MAX_VALUE_BYTES } from '../../../../base/limits.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Hash, MemberSet, SortedSet } from '../../../kv/redis/collections/collection.ts';
+import { MAX_FLAT_MEMBERS } from '../../../kv/redis/collections/name-index.ts';
+import { copiedBytesOf } from '../../../kv/redis/directory/record.ts';
+import type { RedisValue } from '../../../kv/redis/model/effect.ts';
+import type { Meter } from '../../model/command.ts';
+import type { StringValue } from '../../../kv/model/paged-string.ts';
+import { MAX_VALUE_BYTES } from '../../../../base/limits.ts';
 
 /** A collection that is flat while it is small, and has an index of its names otherwise. */
 export type Indexable = Hash | MemberSet | SortedSet;

@@ -1,7 +1,7 @@
 /** Helpers for the elements of any collection. */
 
-import type { Context } from '../../model/command.js';
-import type { Reply } from '../../model/reply.js';
+import type { Context } from '../../model/command.ts';
+import type { Reply } from '../../model/reply.ts';
 
 /** The positions from `from` up to, but not including, `to`. */
 export interface Span {

@@ -1,11 +1,11 @@
 /** The encodings that Redis 7.4 would choose if it loaded a value with its default settings. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { parseI64 } from '../../../kv/model/signed.js';
-import type { CollectionOf, RedisValue } from '../../../kv/redis/model/effect.js';
-import { fieldExpiriesOf } from '../../../kv/redis/model/values.js';
-import type { Meter } from '../../model/command.js';
-import { SEEK_WORK, type Indexable } from './costs.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { parseI64 } from '../../../kv/model/signed.ts';
+import type { CollectionOf, RedisValue } from '../../../kv/redis/model/effect.ts';
+import { fieldExpiriesOf } from '../../../kv/redis/model/values.ts';
+import type { Meter } from '../../model/command.ts';
+import { SEEK_WORK, type Indexable } from './costs.ts';
 
 const MAX_EMBEDDED_BYTES = 44;
 const MAX_PACKED_BYTES = 64;

@@ -1,10 +1,10 @@
 /** The key-space events that the commands of several types share. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Edit } from '../../../kv/redis/model/effect.js';
-import type { Context } from '../../model/command.js';
-import type { EventClass } from '../../model/notifications.js';
-import { distinct } from './member-map.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Edit } from '../../../kv/redis/model/effect.ts';
+import type { Context } from '../../model/command.ts';
+import type { EventClass } from '../../model/notifications.ts';
+import { distinct } from './member-map.ts';
 
 /** Deletes a key and reports that. Returns whether the key existed. */
 export function deleteKey(context: Context, key: ByteString): boolean {

@@ -1,7 +1,7 @@
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { hashOfName } from '../../../kv/redis/collections/name-index.js';
-import type { Meter } from '../../model/command.js';
-import { copyWork, ITEM_BYTES, lookupWork } from './costs.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { hashOfName } from '../../../kv/redis/collections/name-index.ts';
+import type { Meter } from '../../model/command.ts';
+import { copyWork, ITEM_BYTES, lookupWork } from './costs.ts';
 
 const MIN_SLOT_COUNT = 8;
 const GOLDEN_RATIO = 0x9e37_79b1;

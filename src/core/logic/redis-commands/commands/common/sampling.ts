@@ -1,10 +1,10 @@
 /** Random choices for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. */
 
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { bigIntegerOf, signedCountOf } from '../../model/arguments.js';
-import type { Context } from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import { reserveItems, SEEK_WORK, seekWork } from './costs.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { bigIntegerOf, signedCountOf } from '../../model/arguments.ts';
+import type { Context } from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import { reserveItems, SEEK_WORK, seekWork } from './costs.ts';
 
 interface Ranked<Item> {
   readonly size: number;

@@ -1,17 +1,17 @@
 /** What SCAN, HSCAN, SSCAN and ZSCAN share. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Page } from '../../../kv/redis/collections/collection.js';
-import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../../base/limits.js';
-import { fieldExpiriesOf } from '../../../kv/redis/model/values.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
-import type { Context, Meter } from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import { Glob } from '../../model/glob.js';
-import type { Reply } from '../../model/reply.js';
-import { conversionWork, reserveItems, SEEK_WORK, type Indexable } from './costs.js';
-import { isCompact } from './encodings.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Page } from '../../../kv/redis/collections/collection.ts';
+import { MAX_SCAN_BYTES, MAX_SCAN_LIMIT } from '../../../../base/limits.ts';
+import { fieldExpiriesOf } from '../../../kv/redis/model/values.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf, optionOf, parseSmallInteger } from '../../model/arguments.ts';
+import type { Context, Meter } from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import { Glob } from '../../model/glob.ts';
+import type { Reply } from '../../model/reply.ts';
+import { conversionWork, reserveItems, SEEK_WORK, type Indexable } from './costs.ts';
+import { isCompact } from './encodings.ts';
 
 const CURSOR = /^(?:([+-]?)0{0,64}(\d{1,20}))?$/;
 const DEFAULT_COUNT = 10;

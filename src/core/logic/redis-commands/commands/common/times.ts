@@ -1,11 +1,11 @@
 /** Converts the times in commands to TTLs. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { MAX_FIELD_UNIX_MS } from '../../../kv/model/format-constants.js';
-import { isI64 } from '../../../kv/model/signed.js';
-import { integerOf } from '../../model/arguments.js';
-import type { Ttl } from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { MAX_FIELD_UNIX_MS } from '../../../kv/model/format-constants.ts';
+import { isI64 } from '../../../kv/model/signed.ts';
+import { integerOf } from '../../model/arguments.ts';
+import type { Ttl } from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
 
 /** How a command states an expiry. */
 export interface TimeFormat {

@@ -1,26 +1,26 @@
 /** FUNCTION and FCALL. A restricted user changes only its own libraries, and also sees the shared ones. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
-import { CODE_PREFIX, SHARED } from '../../../kv/redis/libraries.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { SETTINGS_DATABASE } from '../../../kv/model/format-constants.ts';
+import { CODE_PREFIX, SHARED } from '../../../kv/redis/libraries.ts';
 import {
   librariesInPayload,
   libraryRecord,
   MalformedError,
   sealPayload,
   UnknownEncodingError,
-} from '../../../rdb/index.js';
-import { Catalog, mayBeOwner } from '../../functions/catalog.js';
-import { nameOfLibrary, type Library } from '../../functions/library.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { countedKeys, NO_KEYS, type Command, type Context } from '../../model/command.js';
-import { asCString, CommandError, DiscardError } from '../../model/errors.js';
-import { Glob } from '../../model/glob.js';
-import { errorReply, mapOf, OK, type Reply } from '../../model/reply.js';
-import { checkWriter, isRestricted } from '../../model/rights.js';
-import { keptStateOf } from '../../scripting/kept-state.js';
-import { keyCountOf, WRITES_IN_READ } from '../../scripting/run.js';
-import { helpReply, subcommandSyntaxError } from '../streams/replies.js';
+} from '../../../rdb/index.ts';
+import { Catalog, mayBeOwner } from '../../functions/catalog.ts';
+import { nameOfLibrary, type Library } from '../../functions/library.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { countedKeys, NO_KEYS, type Command, type Context } from '../../model/command.ts';
+import { asCString, CommandError, DiscardError } from '../../model/errors.ts';
+import { Glob } from '../../model/glob.ts';
+import { errorReply, mapOf, OK, type Reply } from '../../model/reply.ts';
+import { checkWriter, isRestricted } from '../../model/rights.ts';
+import { keptStateOf } from '../../scripting/kept-state.ts';
+import { keyCountOf, WRITES_IN_READ } from '../../scripting/run.ts';
+import { helpReply, subcommandSyntaxError } from '../streams/replies.ts';
 
 export const FUNCTION_HELP = helpReply('FUNCTION', [
   'LOAD [REPLACE] <code>',

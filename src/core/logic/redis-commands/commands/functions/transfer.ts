@@ -1,15 +1,15 @@
 /** The commands with which `omnikv import` compares, stores and exchanges libraries. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { REPLACEMENT_DATABASE, SETTINGS_DATABASE } from '../../../kv/model/format-constants.js';
-import { CODE_PREFIX, INDEX_PREFIX, OWNERS_NOTE, SHARED } from '../../../kv/redis/libraries.js';
-import { HIDDEN } from '../../batch/hidden-commands.js';
-import { Catalog, ownerOf } from '../../functions/catalog.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { hiddenCommand, type Command, type Context } from '../../model/command.js';
-import { DiscardError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { checkWriter, isRestricted } from '../../model/rights.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { REPLACEMENT_DATABASE, SETTINGS_DATABASE } from '../../../kv/model/format-constants.ts';
+import { CODE_PREFIX, INDEX_PREFIX, OWNERS_NOTE, SHARED } from '../../../kv/redis/libraries.ts';
+import { HIDDEN } from '../../batch/hidden-commands.ts';
+import { Catalog, ownerOf } from '../../functions/catalog.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { hiddenCommand, type Command, type Context } from '../../model/command.ts';
+import { DiscardError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { checkWriter, isRestricted } from '../../model/rights.ts';
 
 /** What a restricted credential imports is private to it, like what it loads (G62). */
 function ownerIn(args: ArgumentCursor, { rights }: Context): ByteString {

@@ -4,8 +4,8 @@
  * they determine the order of an unsorted reply, and the members that `COUNT … ANY` returns.
  */
 
-import { boundsOf, cellOf, SCORE_BITS, type Bounds, type Cell, type Point } from './geohash.js';
-import { boundsAround, reachOf, type Shape } from './sphere.js';
+import { boundsOf, cellOf, SCORE_BITS, type Bounds, type Cell, type Point } from './geohash.ts';
+import { boundsAround, reachOf, type Shape } from './sphere.ts';
 
 /** Half of the equator in the Mercator projection, in metres. */
 const HALF_MAP = 20_037_726.37;

@@ -1,22 +1,22 @@
 /** The geospatial commands on single members. An index is a sorted set whose scores are geohashes. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   readCommand,
   writeCommand,
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { syntaxError } from '../../model/errors.js';
-import { NULL_ARRAY, type Reply } from '../../model/reply.js';
-import { lookupWork, reserveItems } from '../common/costs.js';
-import { putScores } from '../sorted-sets/scored-members.js';
-import { pointOf, scoreOf, textOf, type Point } from './geohash.js';
-import { distanceReply, pointReply, PRINT_WORK, readPoint, readUnit } from './quantities.js';
-import { distanceBetween } from './sphere.js';
+} from '../../model/command.ts';
+import { syntaxError } from '../../model/errors.ts';
+import { NULL_ARRAY, type Reply } from '../../model/reply.ts';
+import { lookupWork, reserveItems } from '../common/costs.ts';
+import { putScores } from '../sorted-sets/scored-members.ts';
+import { pointOf, scoreOf, textOf, type Point } from './geohash.ts';
+import { distanceReply, pointReply, PRINT_WORK, readPoint, readUnit } from './quantities.ts';
+import { distanceBetween } from './sphere.ts';
 
 const HASH_WORK = 10;
 

@@ -1,12 +1,12 @@
 /** Parses and prints coordinates and distances as Redis does. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import type { Meter } from '../../model/command.js';
-import { doubleOf } from '../../model/double.js';
-import { CommandError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { isOnMap, type Point } from './geohash.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import type { Meter } from '../../model/command.ts';
+import { doubleOf } from '../../model/double.ts';
+import { CommandError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { isOnMap, type Point } from './geohash.ts';
 
 /** Printing one coordinate or distance. */
 export const PRINT_WORK = 40;

@@ -1,14 +1,14 @@
 /** Parses the arguments of the geospatial searches, and reports their faults in Redis's order. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import type { Meter } from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Point } from './geohash.js';
-import { locate } from './members.js';
-import { readNumber, readPoint, readUnit } from './quantities.js';
-import type { Shape } from './sphere.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { SortedSet } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import type { Meter } from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import type { Point } from './geohash.ts';
+import { locate } from './members.ts';
+import { readNumber, readPoint, readUnit } from './quantities.ts';
+import type { Shape } from './sphere.ts';
 
 export interface Area {
   readonly shape: Shape;

@@ -1,7 +1,7 @@
 /** The commands that find the members within a circle or a box. */
 
-import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   readCommand,
   TWO_KEYS,
@@ -9,15 +9,15 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import type { Reply } from '../../model/reply.js';
-import { chargeForSort, ITEM_BYTES, seekWork } from '../common/costs.js';
-import { storeMembers } from '../sorted-sets/scored-members.js';
-import { cellsCovering } from './cover.js';
-import { pointOf, scoresOf } from './geohash.js';
-import { distanceReply, pointReply, PRINT_WORK } from './quantities.js';
-import { hasDetails, radiusQueryOf, searchQueryOf, type Query, type Source } from './query.js';
-import { distanceWithin } from './sphere.js';
+} from '../../model/command.ts';
+import type { Reply } from '../../model/reply.ts';
+import { chargeForSort, ITEM_BYTES, seekWork } from '../common/costs.ts';
+import { storeMembers } from '../sorted-sets/scored-members.ts';
+import { cellsCovering } from './cover.ts';
+import { pointOf, scoresOf } from './geohash.ts';
+import { distanceReply, pointReply, PRINT_WORK } from './quantities.ts';
+import { hasDetails, radiusQueryOf, searchQueryOf, type Query, type Source } from './query.ts';
+import { distanceWithin } from './sphere.ts';
 
 /** Decoding the score of one member, and computing its distance. */
 const CANDIDATE_WORK = 20;

@@ -1,6 +1,6 @@
 /** Distances and areas on the Earth, which Redis takes for a sphere. All lengths are in metres. */
 
-import type { Bounds, Point } from './geohash.js';
+import type { Bounds, Point } from './geohash.ts';
 
 const EARTH_RADIUS = 6_372_797.560856;
 const RADIANS_PER_DEGREE = Math.PI / 180;

@@ -1,18 +1,18 @@
 /** The HyperLogLog commands. A counter is a string with the bytes that Redis would store. */
 
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   ALL_KEYS,
   readCommand,
   writeCommand,
   type Command,
   type Context,
-} from '../../model/command.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { Counter } from './counter.js';
-import { cachedCountOf, checkHeader, EMPTY_COUNTER, isDense } from './format.js';
-import { estimateOfCounter } from './recent-counts.js';
-import { estimateOf, histogramOf, observationOf, PASS_WORK, REGISTER_COUNT } from './registers.js';
+} from '../../model/command.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { Counter } from './counter.ts';
+import { cachedCountOf, checkHeader, EMPTY_COUNTER, isDense } from './format.ts';
+import { estimateOfCounter } from './recent-counts.ts';
+import { estimateOf, histogramOf, observationOf, PASS_WORK, REGISTER_COUNT } from './registers.ts';
 
 const HASH_WORK = 10;
 const MAX_COUNT = 2n ** 63n - 1n;

@@ -1,8 +1,8 @@
-import { readByteString, type ByteString } from '../../../../base/codec/byte-string.js';
-import type { Context } from '../../model/command.js';
-import { copyWork } from '../common/costs.js';
-import { mergeDense, packDense, raiseDense } from './dense.js';
-import { EditedString } from './edited-string.js';
+import { readByteString, type ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Context } from '../../model/command.ts';
+import { copyWork } from '../common/costs.ts';
+import { mergeDense, packDense, raiseDense } from './dense.ts';
+import { EditedString } from './edited-string.ts';
 import {
   checkHeader,
   DENSE,
@@ -12,9 +12,9 @@ import {
   isDense,
   STALE_BIT,
   STALE_OFFSET,
-} from './format.js';
-import { PASS_WORK, REGISTER_COUNT, type Registers } from './registers.js';
-import { mergeSparse, SparseEditor } from './sparse.js';
+} from './format.ts';
+import { PASS_WORK, REGISTER_COUNT, type Registers } from './registers.ts';
+import { mergeSparse, SparseEditor } from './sparse.ts';
 
 const RAISE_WORK = 20;
 

@@ -1,9 +1,9 @@
 /** The dense encoding has six bits for each register, and fills each byte from its lowest bit. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { EditedString } from './edited-string.js';
-import { HEADER_BYTES } from './format.js';
-import { REGISTER_COUNT, type Histogram, type Registers } from './registers.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { EditedString } from './edited-string.ts';
+import { HEADER_BYTES } from './format.ts';
+import { REGISTER_COUNT, type Histogram, type Registers } from './registers.ts';
 
 const BITS = 6;
 const MASK = 2 ** BITS - 1;

@@ -3,9 +3,9 @@
  * bytes, and a cached count of 64 bits, the least significant byte first. The registers follow.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { CommandError } from '../../model/errors.js';
-import { REGISTER_COUNT } from './registers.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { CommandError } from '../../model/errors.ts';
+import { REGISTER_COUNT } from './registers.ts';
 
 export const HEADER_BYTES = 16;
 export const DENSE_BYTES = HEADER_BYTES + (REGISTER_COUNT * 6) / 8;

@@ -1,6 +1,6 @@
 /** Austin Appleby's MurmurHash64A, computed in halves of 32 bits because bigints are much slower. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
 
 const FACTOR_HIGH = 0xc6a4a793;
 const FACTOR_LOW = 0x5bd1e995;

@@ -3,18 +3,18 @@
  * bytes, which are compared each time, so nothing here can be out of date or show another user's data.
  */
 
-import { arrayOfBytes, copyOf, type ByteString } from '../../../../base/codec/byte-string.js';
-import { hashOfName } from '../../../kv/redis/collections/name-index.js';
-import { tallyDense } from './dense.js';
-import { DENSE_BYTES, HEADER_BYTES, isDense } from './format.js';
+import { arrayOfBytes, copyOf, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { hashOfName } from '../../../kv/redis/collections/name-index.ts';
+import { tallyDense } from './dense.ts';
+import { DENSE_BYTES, HEADER_BYTES, isDense } from './format.ts';
 import {
   emptyHistogram,
   estimateOf,
   histogramOf,
   REGISTER_COUNT,
   type Histogram,
-} from './registers.js';
-import { mergeSparse } from './sparse.js';
+} from './registers.ts';
+import { mergeSparse } from './sparse.ts';
 
 interface Counted {
   readonly stored: ByteString;

@@ -3,8 +3,8 @@
  * one, which keeps the highest rank that it has seen.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { murmurHash64 } from './murmur-hash.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { murmurHash64 } from './murmur-hash.ts';
 
 const INDEX_BITS = 14;
 export const REGISTER_COUNT = 2 ** INDEX_BITS;

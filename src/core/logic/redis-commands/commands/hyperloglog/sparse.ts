@@ -9,10 +9,10 @@
  * same commands produce the same bytes.
  */
 
-import type { Meter } from '../../model/command.js';
-import type { EditedString } from './edited-string.js';
-import { corrupted, HEADER_BYTES } from './format.js';
-import { REGISTER_COUNT, type Registers } from './registers.js';
+import type { Meter } from '../../model/command.ts';
+import type { EditedString } from './edited-string.ts';
+import { corrupted, HEADER_BYTES } from './format.ts';
+import { REGISTER_COUNT, type Registers } from './registers.ts';
 
 const VALUE_TAG = 0x80;
 const LONG_ZEROS_TAG = 0x40;

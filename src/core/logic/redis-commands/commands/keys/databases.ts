@@ -1,20 +1,20 @@
 /** The commands on whole databases. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { REDIS_DATABASES } from '../../../kv/model/format-constants.js';
-import { importRecordOf, progressSettingOf } from '../../../kv/redis/replacement.js';
-import { checkDatabase, checkFlush } from '../../model/rights.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { REDIS_DATABASES } from '../../../kv/model/format-constants.ts';
+import { importRecordOf, progressSettingOf } from '../../../kv/redis/replacement.ts';
+import { checkDatabase, checkFlush } from '../../model/rights.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf } from '../../model/arguments.ts';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
   type Command,
   type Context,
-} from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
+} from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
 
 const NOT_AN_INT32 = 'ERR value is out of range, value must between -2147483648 and 2147483647';
 

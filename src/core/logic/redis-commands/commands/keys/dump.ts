@@ -1,10 +1,10 @@
 /** DUMP and RESTORE, which carry the value of one key in Redis's RDB format. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { unixDeadlineOf } from '../../../kv/model/expiry.js';
-import type { Edit, RedisValue } from '../../../kv/redis/model/effect.js';
-import { fieldExpiriesOf, isString, typeOfEdit } from '../../../kv/redis/model/values.js';
-import { MAX_REDIS_COMMAND_BYTES } from '../../../../base/limits.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { unixDeadlineOf } from '../../../kv/model/expiry.ts';
+import type { Edit, RedisValue } from '../../../kv/redis/model/effect.ts';
+import { fieldExpiriesOf, isString, typeOfEdit } from '../../../kv/redis/model/values.ts';
+import { MAX_REDIS_COMMAND_BYTES } from '../../../../base/limits.ts';
 import {
   MalformedError,
   openPayload,
@@ -12,15 +12,15 @@ import {
   UnknownEncodingError,
   ValueWriter,
   type ValuePart,
-} from '../../../rdb/index.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerOf } from '../../model/arguments.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError, DiscardError, syntaxError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { bytesIn, copyWork, ITEM_BYTES, withoutEnded } from '../common/costs.js';
-import { MILLISECONDS, ttlOf, UNIX_MILLISECONDS } from '../common/times.js';
-import { scoreEditOf } from '../sorted-sets/scored-members.js';
+} from '../../../rdb/index.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf } from '../../model/arguments.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError, DiscardError, syntaxError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { bytesIn, copyWork, ITEM_BYTES, withoutEnded } from '../common/costs.ts';
+import { MILLISECONDS, ttlOf, UNIX_MILLISECONDS } from '../common/times.ts';
+import { scoreEditOf } from '../sorted-sets/scored-members.ts';
 
 const BAD_FORMAT = 'ERR Bad data format';
 const PART_WORK = 16;

@@ -1,10 +1,10 @@
 /** The commands that set and report TTLs. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { REPLIES_DATABASE } from '../../../kv/model/format-constants.js';
-import { HIDDEN } from '../../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { optionOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { REPLIES_DATABASE } from '../../../kv/model/format-constants.ts';
+import { HIDDEN } from '../../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { optionOf } from '../../model/arguments.ts';
 import {
   hiddenCommand,
   readCommand,
@@ -12,10 +12,10 @@ import {
   type Command,
   type Context,
   type Ttl,
-} from '../../model/command.js';
-import { asCString, CommandError, syntaxError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { deleteKey } from '../common/events.js';
+} from '../../model/command.ts';
+import { asCString, CommandError, syntaxError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { deleteKey } from '../common/events.ts';
 import {
   MILLISECONDS,
   SECONDS,
@@ -24,7 +24,7 @@ import {
   UNIX_MILLISECONDS,
   UNIX_SECONDS,
   type TimeFormat,
-} from '../common/times.js';
+} from '../common/times.ts';
 
 export const CONDITIONS = ['nx', 'xx', 'gt', 'lt'];
 const MAX_QUOTED_BYTES = 1_024;

@@ -1,20 +1,20 @@
 /** OBJECT and MEMORY describe how a value is stored. */
 
-import { MAX_SCAN_BYTES } from '../../../../base/limits.js';
-import { copiedBytesOf } from '../../../kv/redis/directory/record.js';
-import { isString, usageOf } from '../../../kv/redis/model/values.js';
-import { HIDDEN } from '../../batch/hidden-commands.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import { MAX_SCAN_BYTES } from '../../../../base/limits.ts';
+import { copiedBytesOf } from '../../../kv/redis/directory/record.ts';
+import { isString, usageOf } from '../../../kv/redis/model/values.ts';
+import { HIDDEN } from '../../batch/hidden-commands.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   ALL_KEYS,
   hiddenCommand,
   readCommand,
   type Command,
   type Context,
-} from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { encodingOf } from '../common/encodings.js';
+} from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { encodingOf } from '../common/encodings.ts';
 
 const OBJECT_HELP = [
   'OBJECT ENCODING <key>: the encoding that Redis would choose for the value by default.',

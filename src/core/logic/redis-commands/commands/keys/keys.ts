@@ -1,8 +1,8 @@
 /** The commands that test, delete, rename, copy and move keys of any type. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { RedisValue } from '../../../kv/redis/model/effect.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { RedisValue } from '../../../kv/redis/model/effect.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   ALL_KEYS,
   readCommand,
@@ -11,11 +11,11 @@ import {
   type Command,
   type Context,
   type Database,
-} from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { deleteKey } from '../common/events.js';
-import { databaseIndexOf } from './databases.js';
+} from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { deleteKey } from '../common/events.ts';
+import { databaseIndexOf } from './databases.ts';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';
 

@@ -3,15 +3,15 @@
  * checks it against the prefix of the user's credential.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { MAX_SCAN_LIMIT } from '../../../../base/limits.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { NO_KEYS, readCommand, type Command, type Context } from '../../model/command.js';
-import { Glob } from '../../model/glob.js';
-import type { Reply } from '../../model/reply.js';
-import { reserveItems } from '../common/costs.js';
-import { boundedPage, cursorOf, scanOptionsOf } from '../common/scanning.js';
-import { typeOf } from './keys.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { MAX_SCAN_LIMIT } from '../../../../base/limits.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { NO_KEYS, readCommand, type Command, type Context } from '../../model/command.ts';
+import { Glob } from '../../model/glob.ts';
+import type { Reply } from '../../model/reply.ts';
+import { reserveItems } from '../common/costs.ts';
+import { boundedPage, cursorOf, scanOptionsOf } from '../common/scanning.ts';
+import { typeOf } from './keys.ts';
 
 /** Each page is a round trip to a quorum, so a smaller COUNT is raised to this. */
 const MIN_PAGE_KEYS = 1_000;

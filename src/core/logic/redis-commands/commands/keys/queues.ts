@@ -1,23 +1,23 @@
 /** The hidden commands that find and measure the keys in which jobs can wait. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { MAX_KEY_BYTES } from '../../../../base/limits.js';
-import { isQueueType } from '../../../kv/redis/directory/record.js';
-import { isCollection } from '../../../kv/redis/model/values.js';
-import type { Stream } from '../../../kv/redis/stream/stream.js';
-import { HIDDEN } from '../../batch/hidden-commands.js';
-import { thinOut, type GroupFigures } from '../../batch/queue-keys.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { MAX_KEY_BYTES } from '../../../../base/limits.ts';
+import { isQueueType } from '../../../kv/redis/directory/record.ts';
+import { isCollection } from '../../../kv/redis/model/values.ts';
+import type { Stream } from '../../../kv/redis/stream/stream.ts';
+import { HIDDEN } from '../../batch/hidden-commands.ts';
+import { thinOut, type GroupFigures } from '../../batch/queue-keys.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   ALL_KEYS,
   hiddenCommand,
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import type { Reply } from '../../model/reply.js';
-import { shorten } from '../../statistics/slow-log.js';
-import { cursorOf } from '../common/scanning.js';
+} from '../../model/command.ts';
+import type { Reply } from '../../model/reply.ts';
+import { shorten } from '../../statistics/slow-log.ts';
+import { cursorOf } from '../common/scanning.ts';
 
 const MAX_REPORTED_KEYS = 1_000;
 const MAX_EXAMINED_GROUPS = 10_000;

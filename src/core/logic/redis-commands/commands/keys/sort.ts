@@ -1,23 +1,23 @@
 /** SORT orders the elements of a list, set or sorted set, and can look up other keys for each. */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
+import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.ts';
 import type {
   List,
   ListEdit,
   MemberSet,
   SortedSet,
-} from '../../../kv/redis/collections/collection.js';
-import { sortedPositionsOf } from '../../../kv/redis/collections/number-sort.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { parseWeight } from '../../model/double.js';
-import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { bytesIn, chargeForSort, copyWork, lookupWork, reserveItems } from '../common/costs.js';
-import { mapped } from '../common/elements.js';
-import { storeResult } from '../common/events.js';
-import { isString } from '../../../kv/redis/model/values.js';
+} from '../../../kv/redis/collections/collection.ts';
+import { sortedPositionsOf } from '../../../kv/redis/collections/number-sort.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { parseWeight } from '../../model/double.ts';
+import { CommandError, syntaxError, wrongType } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { bytesIn, chargeForSort, copyWork, lookupWork, reserveItems } from '../common/costs.ts';
+import { mapped } from '../common/elements.ts';
+import { storeResult } from '../common/events.ts';
+import { isString } from '../../../kv/redis/model/values.ts';
 
 type Sortable = List | MemberSet | SortedSet;
 

@@ -1,21 +1,21 @@
 /** The commands that add, read, find and remove the elements of a list. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { List, ListEdit } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerFrom, signedCountOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { List, ListEdit } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerFrom, signedCountOf } from '../../model/arguments.ts';
 import {
   readCommand,
   writeCommand,
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { copyWork, ITEM_BYTES, SEEK_WORK, STEP_WORK } from '../common/costs.js';
-import { spanOf } from '../common/elements.js';
-import { notifyRemoval } from '../common/events.js';
+} from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { copyWork, ITEM_BYTES, SEEK_WORK, STEP_WORK } from '../common/costs.ts';
+import { spanOf } from '../common/elements.ts';
+import { notifyRemoval } from '../common/events.ts';
 
 interface Search {
   readonly isReversed: boolean;

@@ -1,27 +1,27 @@
 /** The commands that take elements from an end of a list, with and without blocking. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { List } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { countOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { List } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { countOf } from '../../model/arguments.ts';
 import {
   countedKeys,
   TWO_KEYS,
   writeCommand,
   type Command,
   type Context,
-} from '../../model/command.js';
-import { CommandError, wrongArity } from '../../model/errors.js';
-import { NULL_ARRAY, type Reply } from '../../model/reply.js';
+} from '../../model/command.ts';
+import { CommandError, wrongArity } from '../../model/errors.ts';
+import { NULL_ARRAY, type Reply } from '../../model/reply.ts';
 import {
   BLOCKS_ON_KEYS,
   firstReady,
   multiPopOf,
   timeoutOf,
   type MultiPop,
-} from '../common/blocking.js';
-import { reserveItems } from '../common/costs.js';
-import { notifyRemoval } from '../common/events.js';
+} from '../common/blocking.ts';
+import { reserveItems } from '../common/costs.ts';
+import { notifyRemoval } from '../common/events.ts';
 
 const ENDS = ['left', 'right'] as const;
 type End = (typeof ENDS)[number];

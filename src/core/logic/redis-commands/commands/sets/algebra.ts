@@ -1,9 +1,9 @@
 /** The intersection, union and difference of sets. A missing key is an empty set. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { MemberSet } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerFrom } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { MemberSet } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerFrom } from '../../model/arguments.ts';
 import {
   ALL_KEYS,
   countedKeys,
@@ -12,14 +12,14 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { keyCountOf } from '../common/blocking.js';
-import { held, ITEM_BYTES, STEP_WORK } from '../common/costs.js';
-import { storeResult } from '../common/events.js';
-import { MemberMap } from '../common/member-map.js';
-import { additionOf, contains } from './members.js';
+} from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { keyCountOf } from '../common/blocking.ts';
+import { held, ITEM_BYTES, STEP_WORK } from '../common/costs.ts';
+import { storeResult } from '../common/events.ts';
+import { MemberMap } from '../common/member-map.ts';
+import { additionOf, contains } from './members.ts';
 
 type Operands = readonly (MemberSet | undefined)[];
 type Operation = (meter: Meter, sets: Operands) => ByteString[];

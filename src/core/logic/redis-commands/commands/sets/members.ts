@@ -1,9 +1,9 @@
 /** The commands on the members of one set. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { MemberSet, SetEdit } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { countOf, signedCountOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { MemberSet, SetEdit } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { countOf, signedCountOf } from '../../model/arguments.ts';
 import {
   readCommand,
   TWO_KEYS,
@@ -11,14 +11,14 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { lookupWork } from '../common/costs.js';
-import { notifyRemoval, removeNamed } from '../common/events.js';
-import { pickDistinct, pickMany, pickOne } from '../common/sampling.js';
-import { scanElements } from '../common/scanning.js';
-import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
+} from '../../model/command.ts';
+import { syntaxError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { lookupWork } from '../common/costs.ts';
+import { notifyRemoval, removeNamed } from '../common/events.ts';
+import { pickDistinct, pickMany, pickOne } from '../common/sampling.ts';
+import { scanElements } from '../common/scanning.ts';
+import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.ts';
 
 const EMPTY_SET: Reply = { kind: 'set', items: [] };
 

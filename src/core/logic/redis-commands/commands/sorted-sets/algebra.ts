@@ -3,14 +3,14 @@
  * a plain set have the score 1.
  */
 
-import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.js';
+import { compareBytes, type ByteString } from '../../../../base/codec/byte-string.ts';
 import type {
   MemberSet,
   ScoredMember,
   SortedSet,
-} from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerFrom } from '../../model/arguments.js';
+} from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerFrom } from '../../model/arguments.ts';
 import {
   countedKeys,
   ONE_KEY,
@@ -19,10 +19,10 @@ import {
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { doubleOf } from '../../model/double.js';
-import { CommandError, syntaxError, wrongType } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
+} from '../../model/command.ts';
+import { doubleOf } from '../../model/double.ts';
+import { CommandError, syntaxError, wrongType } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
 import {
   held,
   chargeForSort,
@@ -30,11 +30,11 @@ import {
   lookupWork,
   reserveItems,
   STEP_WORK,
-} from '../common/costs.js';
-import { mapped } from '../common/elements.js';
-import { MemberMap } from '../common/member-map.js';
-import { membersReply, storeMembers } from './scored-members.js';
-import { isString } from '../../../kv/redis/model/values.js';
+} from '../common/costs.ts';
+import { mapped } from '../common/elements.ts';
+import { MemberMap } from '../common/member-map.ts';
+import { membersReply, storeMembers } from './scored-members.ts';
+import { isString } from '../../../kv/redis/model/values.ts';
 
 interface Operand {
   readonly source: SortedSet | MemberSet | undefined;

@@ -1,13 +1,13 @@
 /** Parses the intervals of sorted sets, and finds the ranks that they cover. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collections/collection.js';
-import { integerOf } from '../../model/arguments.js';
-import type { Meter } from '../../model/command.js';
-import { parseBound } from '../../model/double.js';
-import { CommandError } from '../../model/errors.js';
-import { lookupWork } from '../common/costs.js';
-import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { SortedSet } from '../../../kv/redis/collections/collection.ts';
+import { integerOf } from '../../model/arguments.ts';
+import type { Meter } from '../../model/command.ts';
+import { parseBound } from '../../model/double.ts';
+import { CommandError } from '../../model/errors.ts';
+import { lookupWork } from '../common/costs.ts';
+import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.ts';
 
 export type Order = 'rank' | 'score' | 'lex';
 

@@ -1,24 +1,24 @@
 /** The commands on single members of a sorted set. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { optionOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ScoredMember, SortedSet } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { optionOf } from '../../model/arguments.ts';
 import {
   readCommand,
   writeCommand,
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { doubleOf, doubleReply, formatDouble, SCORE_WORK } from '../../model/double.js';
-import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
-import { NULL_ARRAY, type Reply } from '../../model/reply.js';
-import { lookupWork } from '../common/costs.js';
-import { removeNamed } from '../common/events.js';
-import { pickMany, pickOne, sampleOf } from '../common/sampling.js';
-import { scanElements } from '../common/scanning.js';
-import { membersReply, putScores, scoreOf } from './scored-members.js';
+} from '../../model/command.ts';
+import { doubleOf, doubleReply, formatDouble, SCORE_WORK } from '../../model/double.ts';
+import { CommandError, syntaxError, wrongArity } from '../../model/errors.ts';
+import { NULL_ARRAY, type Reply } from '../../model/reply.ts';
+import { lookupWork } from '../common/costs.ts';
+import { removeNamed } from '../common/events.ts';
+import { pickMany, pickOne, sampleOf } from '../common/sampling.ts';
+import { scanElements } from '../common/scanning.ts';
+import { membersReply, putScores, scoreOf } from './scored-members.ts';
 
 /** The options of ZADD, as bits. */
 const NX = 1;

@@ -1,23 +1,23 @@
 /** The commands that take the lowest or highest members of a sorted set, with and without blocking. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { SortedSet } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { countOf } from '../../model/arguments.js';
-import { countedKeys, writeCommand, type Command, type Context } from '../../model/command.js';
-import { SCORE_WORK } from '../../model/double.js';
-import { syntaxError } from '../../model/errors.js';
-import { NULL_ARRAY, type Reply } from '../../model/reply.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { SortedSet } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { countOf } from '../../model/arguments.ts';
+import { countedKeys, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { SCORE_WORK } from '../../model/double.ts';
+import { syntaxError } from '../../model/errors.ts';
+import { NULL_ARRAY, type Reply } from '../../model/reply.ts';
 import {
   BLOCKS_ON_KEYS,
   firstReady,
   multiPopOf,
   timeoutOf,
   type MultiPop,
-} from '../common/blocking.js';
-import { reserveItems } from '../common/costs.js';
-import { pairsReply } from '../common/elements.js';
-import { pairOf, removeRanks } from './scored-members.js';
+} from '../common/blocking.ts';
+import { reserveItems } from '../common/costs.ts';
+import { pairsReply } from '../common/elements.ts';
+import { pairOf, removeRanks } from './scored-members.ts';
 
 const ENDS = ['min', 'max'] as const;
 type End = (typeof ENDS)[number];

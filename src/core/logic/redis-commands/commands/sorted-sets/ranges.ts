@@ -1,20 +1,20 @@
 /** The commands that read, count, copy and remove a range of a sorted set. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ScoredMember } from '../../../kv/redis/collections/collection.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ScoredMember } from '../../../kv/redis/collections/collection.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   readCommand,
   TWO_KEYS,
   writeCommand,
   type Command,
   type Context,
-} from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { reserveItems } from '../common/costs.js';
-import { intervalOf, type Order } from './intervals.js';
-import { membersReply, removeRanks, storeMembers } from './scored-members.js';
+} from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { reserveItems } from '../common/costs.ts';
+import { intervalOf, type Order } from './intervals.ts';
+import { membersReply, removeRanks, storeMembers } from './scored-members.ts';
 
 /** What a command's name determines. Its options may choose what is undefined here. */
 interface Form {

@@ -1,19 +1,19 @@
 /** Replies with the members of a sorted set, and stores and removes them. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
 import type {
   ScoredMember,
   SortedSet,
   SortedSetEdit,
-} from '../../../kv/redis/collections/collection.js';
-import type { Context, Meter } from '../../model/command.js';
-import { doubleReply, SCORE_WORK } from '../../model/double.js';
-import type { Reply } from '../../model/reply.js';
-import { lookupWork, seekWork } from '../common/costs.js';
-import { mapped, pairsReply, type Span } from '../common/elements.js';
-import { MemberMap } from '../common/member-map.js';
-import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.js';
-import { notifyRemoval, storeResult } from '../common/events.js';
+} from '../../../kv/redis/collections/collection.ts';
+import type { Context, Meter } from '../../model/command.ts';
+import { doubleReply, SCORE_WORK } from '../../model/double.ts';
+import type { Reply } from '../../model/reply.ts';
+import { lookupWork, seekWork } from '../common/costs.ts';
+import { mapped, pairsReply, type Span } from '../common/elements.ts';
+import { MemberMap } from '../common/member-map.ts';
+import { MAX_TAKEN_ONE_BY_ONE } from '../../space/footprint.ts';
+import { notifyRemoval, storeResult } from '../common/events.ts';
 
 export function pairOf({ member, score }: ScoredMember): readonly [Reply, Reply] {
   return [member, doubleReply(score)];

@@ -1,7 +1,7 @@
 /** Parses the ids, ranges, counters and names among the arguments of stream commands. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { MAX_REDIS_KEY_BYTES } from '../../../kv/model/format-constants.ts';
 import {
   MAX_ID,
   MIN_ID,
@@ -9,8 +9,8 @@ import {
   nextId,
   previousId,
   type StreamId,
-} from '../../../kv/redis/stream/id.js';
-import { CommandError, DiscardError, asCString } from '../../model/errors.js';
+} from '../../../kv/redis/stream/id.ts';
+import { CommandError, DiscardError, asCString } from '../../model/errors.ts';
 
 const MAX_U64 = 2n ** 64n - 1n;
 const MAX_ID_LENGTH = 127;

@@ -1,8 +1,8 @@
 /** The commands that add, list and remove the entries of a stream. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { MAX_STREAM_ENTRY_BYTES } from '../../../kv/model/format-constants.js';
-import { packEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { MAX_STREAM_ENTRY_BYTES } from '../../../kv/model/format-constants.ts';
+import { packEntry, type StreamEntry } from '../../../kv/redis/stream/entry.ts';
 import {
   MAX_ID,
   MIN_ID,
@@ -11,14 +11,14 @@ import {
   idOf,
   nextId,
   type StreamId,
-} from '../../../kv/redis/stream/id.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError, DiscardError, syntaxError, wrongArity } from '../../model/errors.js';
-import { NULL_ARRAY, OK, type Reply } from '../../model/reply.js';
-import { endArgument, idArgument, startArgument, storedCounter } from './arguments.js';
-import { RECORD_WORK, chargedEntryReply, entryReply, noSuchKey } from './replies.js';
-import { Trimming } from './trimming.js';
+} from '../../../kv/redis/stream/id.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError, DiscardError, syntaxError, wrongArity } from '../../model/errors.ts';
+import { NULL_ARRAY, OK, type Reply } from '../../model/reply.ts';
+import { endArgument, idArgument, startArgument, storedCounter } from './arguments.ts';
+import { RECORD_WORK, chargedEntryReply, entryReply, noSuchKey } from './replies.ts';
+import { Trimming } from './trimming.ts';
 
 /** The id that XADD asks for. A missing `id` stands for `*`. */
 interface WantedId {

@@ -1,11 +1,11 @@
 /** The commands of streams and their consumer groups. */
 
-import type { Command } from '../../model/command.js';
-import { ENTRY_COMMANDS } from './entries.js';
-import { PENDING_COMMANDS } from './pending.js';
-import { READ_COMMANDS } from './read.js';
-import { XGROUP } from './xgroup.js';
-import { XINFO } from './xinfo.js';
+import type { Command } from '../../model/command.ts';
+import { ENTRY_COMMANDS } from './entries.ts';
+import { PENDING_COMMANDS } from './pending.ts';
+import { READ_COMMANDS } from './read.ts';
+import { XGROUP } from './xgroup.ts';
+import { XINFO } from './xinfo.ts';
 
 export const STREAM_COMMANDS: readonly Command[] = [
   ...ENTRY_COMMANDS,

@@ -3,9 +3,9 @@
  * XGROUP SETID. These functions know it in exactly the cases in which Redis 7.2 does.
  */
 
-import type { Group } from '../../../kv/redis/stream/edit.js';
-import { MIN_ID, type StreamId } from '../../../kv/redis/stream/id.js';
-import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
+import type { Group } from '../../../kv/redis/stream/edit.ts';
+import { MIN_ID, type StreamId } from '../../../kv/redis/stream/id.ts';
+import { incremented, type Stream } from '../../../kv/redis/stream/stream.ts';
 
 /** Returns a group's `readCount` after it has read the next entries, which have these ids. */
 export function readCountAfter(

@@ -1,17 +1,17 @@
 /** The commands that list, acknowledge and claim the pending entries of a consumer group. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Pending } from '../../../kv/redis/stream/edit.js';
-import { MIN_ID, formatId, type StreamId } from '../../../kv/redis/stream/id.js';
-import { incremented } from '../../../kv/redis/stream/stream.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { bigIntegerOf } from '../../model/arguments.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import { NULL_ARRAY, type Reply } from '../../model/reply.js';
-import { endArgument, idArgument, parseId, startArgument, storedCounter } from './arguments.js';
-import { OpenGroup, idleMsSince } from './open-group.js';
-import { RECORD_WORK, chargedEntryReply, quoted, repliesOf } from './replies.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Pending } from '../../../kv/redis/stream/edit.ts';
+import { MIN_ID, formatId, type StreamId } from '../../../kv/redis/stream/id.ts';
+import { incremented } from '../../../kv/redis/stream/stream.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { bigIntegerOf } from '../../model/arguments.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import { NULL_ARRAY, type Reply } from '../../model/reply.ts';
+import { endArgument, idArgument, parseId, startArgument, storedCounter } from './arguments.ts';
+import { OpenGroup, idleMsSince } from './open-group.ts';
+import { RECORD_WORK, chargedEntryReply, quoted, repliesOf } from './replies.ts';
 
 const DEFAULT_AUTOCLAIM_COUNT = 100;
 const MAX_AUTOCLAIM_COUNT = 2n ** 59n - 1n;

@@ -1,25 +1,25 @@
 /** XREAD and XREADGROUP, which may block until a stream has new entries. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { idOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
-import { MAX_ID, MIN_ID, formatId, nextId, type StreamId } from '../../../kv/redis/stream/id.js';
-import { incremented, type Stream } from '../../../kv/redis/stream/stream.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerOf } from '../../model/arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { idOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.ts';
+import { MAX_ID, MIN_ID, formatId, nextId, type StreamId } from '../../../kv/redis/stream/id.ts';
+import { incremented, type Stream } from '../../../kv/redis/stream/stream.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf } from '../../model/arguments.ts';
 import {
   NO_KEYS,
   readCommand,
   writeCommand,
   type Command,
   type Context,
-} from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import { NULL_ARRAY, type Reply } from '../../model/reply.js';
-import { mapped } from '../common/elements.js';
-import { idArgument } from './arguments.js';
-import { readCountAfter } from './lag.js';
-import { OpenGroup } from './open-group.js';
-import { RECORD_WORK, chargedEntryReply, noKeyOrGroup } from './replies.js';
+} from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import { NULL_ARRAY, type Reply } from '../../model/reply.ts';
+import { mapped } from '../common/elements.ts';
+import { idArgument } from './arguments.ts';
+import { readCountAfter } from './lag.ts';
+import { OpenGroup } from './open-group.ts';
+import { RECORD_WORK, chargedEntryReply, noKeyOrGroup } from './replies.ts';
 
 /** A client that has waited gets at most this many entries of a stream, unless it gave COUNT. */
 const COUNT_AFTER_WAITING = 1000;

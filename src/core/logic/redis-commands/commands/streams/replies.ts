@@ -1,13 +1,13 @@
 /** The replies and errors that several stream commands share. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { itemsOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.js';
-import { formatId } from '../../../kv/redis/stream/id.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import type { Meter } from '../../model/command.js';
-import { CommandError, asCString } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { ITEM_BYTES } from '../common/costs.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { itemsOfEntry, type StreamEntry } from '../../../kv/redis/stream/entry.ts';
+import { formatId } from '../../../kv/redis/stream/id.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import type { Meter } from '../../model/command.ts';
+import { CommandError, asCString } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { ITEM_BYTES } from '../common/costs.ts';
 
 /** The work of one search in a tree, or of formatting one record. */
 export const RECORD_WORK = 30;

@@ -1,13 +1,13 @@
 /** The options of XADD and XTRIM, and how many entries they remove. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { StreamId } from '../../../kv/redis/stream/id.js';
-import type { Stream } from '../../../kv/redis/stream/stream.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerOf, optionOf } from '../../model/arguments.js';
-import type { Context } from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import { idArgument } from './arguments.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { StreamId } from '../../../kv/redis/stream/id.ts';
+import type { Stream } from '../../../kv/redis/stream/stream.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf, optionOf } from '../../model/arguments.ts';
+import type { Context } from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import { idArgument } from './arguments.ts';
 
 /** Redis's defaults for `stream-node-max-entries` and `stream-node-max-bytes`. */
 const NODE_ENTRIES = 100;

@@ -1,15 +1,15 @@
 /** XGROUP, which creates and removes consumer groups and their consumers. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Stream } from '../../../kv/redis/stream/stream.js';
-import { MIN_ID } from '../../../kv/redis/stream/id.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { boundArgument, idArgument, storedCounter, storedName } from './arguments.js';
-import { OpenGroup } from './open-group.js';
-import { RECORD_WORK, helpReply, noGroup, subcommandSyntaxError } from './replies.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Stream } from '../../../kv/redis/stream/stream.ts';
+import { MIN_ID } from '../../../kv/redis/stream/id.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { boundArgument, idArgument, storedCounter, storedName } from './arguments.ts';
+import { OpenGroup } from './open-group.ts';
+import { RECORD_WORK, helpReply, noGroup, subcommandSyntaxError } from './replies.ts';
 
 const HELP = helpReply('XGROUP', [
   'CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]',

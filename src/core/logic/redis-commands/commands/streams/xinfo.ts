@@ -1,14 +1,14 @@
 /** XINFO, which describes a stream, its groups and their consumers. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { Consumer, Group } from '../../../kv/redis/stream/edit.js';
-import { formatId } from '../../../kv/redis/stream/id.js';
-import type { Stream } from '../../../kv/redis/stream/stream.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { readCommand, type Command, type Context } from '../../model/command.js';
-import { mapOf, type Reply } from '../../model/reply.js';
-import { lagOf } from './lag.js';
-import { idleMsSince } from './open-group.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { Consumer, Group } from '../../../kv/redis/stream/edit.ts';
+import { formatId } from '../../../kv/redis/stream/id.ts';
+import type { Stream } from '../../../kv/redis/stream/stream.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { readCommand, type Command, type Context } from '../../model/command.ts';
+import { mapOf, type Reply } from '../../model/reply.ts';
+import { lagOf } from './lag.ts';
+import { idleMsSince } from './open-group.ts';
 import {
   chargedEntryReply,
   helpReply,
@@ -16,8 +16,8 @@ import {
   noSuchKey,
   repliesOf,
   subcommandSyntaxError,
-} from './replies.js';
-import { entriesPerNode } from './trimming.js';
+} from './replies.ts';
+import { entriesPerNode } from './trimming.ts';
 
 const DEFAULT_FULL_COUNT = 10;
 

@@ -1,13 +1,13 @@
 /** BITFIELD reads and writes integers of any width at any bit of a string. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { bigIntegerOf, optionOf, parseSmallInteger } from '../../model/arguments.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { bitOffsetOf, byteAt } from './bits.js';
-import type { StringValue } from '../../../kv/model/paged-string.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { bigIntegerOf, optionOf, parseSmallInteger } from '../../model/arguments.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { bitOffsetOf, byteAt } from './bits.ts';
+import type { StringValue } from '../../../kv/model/paged-string.ts';
 
 const OPERATION_WORK = 150;
 

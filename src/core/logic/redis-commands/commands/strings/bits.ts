@@ -5,17 +5,17 @@ import {
   readByteString,
   writeByteString,
   type ByteString,
-} from '../../../../base/codec/byte-string.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerFrom, integerOf, optionOf } from '../../model/arguments.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import type { Span } from '../common/elements.js';
-import { held } from '../common/costs.js';
-import { deleteKey } from '../common/events.js';
-import { indexesOf, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.js';
-import type { StringValue } from '../../../kv/model/paged-string.js';
+} from '../../../../base/codec/byte-string.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerFrom, integerOf, optionOf } from '../../model/arguments.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import type { Span } from '../common/elements.ts';
+import { held } from '../common/costs.ts';
+import { deleteKey } from '../common/events.ts';
+import { indexesOf, MAX_REDIS_STRING_BYTES, stringSpanOf } from './substrings.ts';
+import type { StringValue } from '../../../kv/model/paged-string.ts';
 
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 const BYTES_PER_WORK = 2;

@@ -1,18 +1,18 @@
 /** The commands that count. A missing key counts as 0, and a key keeps its TTL. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import { MIN_I64 } from '../../../kv/model/signed.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import { MIN_I64 } from '../../../kv/model/signed.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
 import {
   addFloats,
   addIntegers,
   exactIntegerOf,
   longDoubleOf,
   type Integer,
-} from '../common/arithmetic.js';
+} from '../common/arithmetic.ts';
 
 export const COUNTER_COMMANDS: readonly Command[] = [
   // INCR key

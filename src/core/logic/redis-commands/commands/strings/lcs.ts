@@ -1,18 +1,18 @@
 /** LCS finds the longest common subsequence of two strings. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   readCommand,
   TWO_KEYS,
   type Command,
   type Context,
   type Meter,
-} from '../../model/command.js';
-import { CommandError, syntaxError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { isString } from '../../../kv/redis/model/values.js';
-import { bytesIn } from '../common/costs.js';
+} from '../../model/command.ts';
+import { CommandError, syntaxError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { isString } from '../../../kv/redis/model/values.ts';
+import { bytesIn } from '../common/costs.ts';
 
 const CELLS_PER_WORK = 2;
 const MAX_CELLS = 2 ** 29;

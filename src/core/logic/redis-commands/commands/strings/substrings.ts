@@ -1,11 +1,11 @@
 /** The commands on parts of a string. */
 
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
-import { integerOf } from '../../model/arguments.js';
-import { readCommand, writeCommand, type Command, type Context } from '../../model/command.js';
-import { CommandError } from '../../model/errors.js';
-import type { Reply } from '../../model/reply.js';
-import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.js';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf } from '../../model/arguments.ts';
+import { readCommand, writeCommand, type Command, type Context } from '../../model/command.ts';
+import { CommandError } from '../../model/errors.ts';
+import type { Reply } from '../../model/reply.ts';
+import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.ts';
 
 /** Redis's own limit on a string, which has other errors than omnikv's smaller one. */
 export const MAX_REDIS_STRING_BYTES = 512 * 1_024 * 1_024;

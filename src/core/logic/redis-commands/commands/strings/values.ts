@@ -1,7 +1,7 @@
 /** The commands that read and write whole strings: GET, SET and their relatives. */
 
-import type { ByteString } from '../../../../base/codec/byte-string.js';
-import type { ArgumentCursor } from '../../model/argument-cursor.js';
+import type { ByteString } from '../../../../base/codec/byte-string.ts';
+import type { ArgumentCursor } from '../../model/argument-cursor.ts';
 import {
   ALL_KEYS,
   readCommand,
@@ -10,10 +10,10 @@ import {
   type Context,
   type KeyPositions,
   type Ttl,
-} from '../../model/command.js';
-import { CommandError, syntaxError, wrongArity } from '../../model/errors.js';
-import { OK, type Reply } from '../../model/reply.js';
-import { deleteKey } from '../common/events.js';
+} from '../../model/command.ts';
+import { CommandError, syntaxError, wrongArity } from '../../model/errors.ts';
+import { OK, type Reply } from '../../model/reply.ts';
+import { deleteKey } from '../common/events.ts';
 import {
   MILLISECONDS,
   positiveTtlOf,
@@ -21,10 +21,10 @@ import {
   UNIX_MILLISECONDS,
   UNIX_SECONDS,
   type TimeFormat,
-} from '../common/times.js';
-import { expireKey, persistKey } from '../keys/expiry.js';
-import { isString } from '../../../kv/redis/model/values.js';
-import { bytesIn } from '../common/costs.js';
+} from '../common/times.ts';
+import { expireKey, persistKey } from '../keys/expiry.ts';
+import { isString } from '../../../kv/redis/model/values.ts';
+import { bytesIn } from '../common/costs.ts';
 
 const PAIRS: KeyPositions = [1, -1, 2];
 

@@ -1,10 +1,10 @@
 /** Readings of the certificate authority and its rotation. */
 
-import { advice, omnikv } from '../../../../base/advice/index.js';
-import { ROTATION_WARNING_MS } from '../../../../base/limits.js';
-import { nodeList } from '../../diagnosis/describe-diagnosis.js';
-import { authorityOf } from '../../status/authority-status.js';
-import { together, withVerb, type Facts, type Occurrence, type Reading } from './reading.js';
+import { advice, omnikv } from '../../../../base/advice/index.ts';
+import { ROTATION_WARNING_MS } from '../../../../base/limits.ts';
+import { nodeList } from '../../diagnosis/describe-diagnosis.ts';
+import { authorityOf } from '../../status/authority-status.ts';
+import { together, withVerb, type Facts, type Occurrence, type Reading } from './reading.ts';
 
 const MAX_NAMED_NODES = 8;
 const NEXT_STEP = advice`to see the next step: ${omnikv`authority`}`;

@@ -1,9 +1,9 @@
 /** The advice for running nodes whose logs are damaged, which depends on what the others can do. */
 
-import { advice, omnikv, replaceNodes, type Advice } from '../../../../base/advice/index.js';
-import { readTcpEndpoint } from '../../../../base/endpoint.js';
-import { canStore, quorumSize } from '../../status/cluster-overview.js';
-import type { Facts } from './reading.js';
+import { advice, omnikv, replaceNodes, type Advice } from '../../../../base/advice/index.ts';
+import { readTcpEndpoint } from '../../../../base/endpoint.ts';
+import { canStore, quorumSize } from '../../status/cluster-overview.ts';
+import type { Facts } from './reading.ts';
 
 const SAVE = advice`Do not stop a damaged node before you have saved the data from memory: ${omnikv`backup saved.omnikv`}`;
 const START = 'Start the restored node, and then let the other hosts join it.';

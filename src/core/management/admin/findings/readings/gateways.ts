@@ -1,8 +1,8 @@
 /** Readings of the Redis gateways, and of the job queues that they serve. */
 
-import { advice, omnikv, type Advice } from '../../../../base/advice/index.js';
-import type { GatewayOverview } from '../../status/gateway-overview.js';
-import type { Reading } from './reading.js';
+import { advice, omnikv, type Advice } from '../../../../base/advice/index.ts';
+import type { GatewayOverview } from '../../status/gateway-overview.ts';
+import type { Reading } from './reading.ts';
 
 /** The alert `OmnikvRedisConnectionsAlmostUsed` has the same threshold. */
 const HIGH_CONNECTION_SHARE = 0.8;

@@ -1,9 +1,9 @@
 /** Readings for a cluster in which no node leads with a quorum. At most one of them applies. */
 
-import { advice, omnikv, startNodes } from '../../../../base/advice/index.js';
-import { describeDiagnosis } from '../../diagnosis/describe-diagnosis.js';
-import type { Diagnosis } from '../../diagnosis/diagnosis.js';
-import type { Reading } from './reading.js';
+import { advice, omnikv, startNodes } from '../../../../base/advice/index.ts';
+import { describeDiagnosis } from '../../diagnosis/describe-diagnosis.ts';
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts';
+import type { Reading } from './reading.ts';
 
 /** A node that reaches a quorum takes over by itself. */
 function successorsIn(diagnosis: Diagnosis): readonly number[] {

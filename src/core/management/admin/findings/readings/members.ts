@@ -8,16 +8,16 @@ import {
   restartNodes,
   showLogs,
   type Advice,
-} from '../../../../base/advice/index.js';
-import { adviceFor } from '../../../../base/errors.js';
-import { describeSnapshotStep, nodeList } from '../../diagnosis/describe-diagnosis.js';
-import { describeFailures, withFailureRemedies } from '../../diagnosis/failures.js';
-import type { NodeState } from '../../nodes/managed-cluster.js';
-import { quorumSize } from '../../status/cluster-overview.js';
-import type { NodeView } from '../../status/cluster-status.js';
-import { describeDifference } from '../../status/compare-states.js';
-import { staleNotes } from '../../status/staleness.js';
-import { pidsOf, together, withVerb, type Facts, type Reading } from './reading.js';
+} from '../../../../base/advice/index.ts';
+import { adviceFor } from '../../../../base/errors.ts';
+import { describeSnapshotStep, nodeList } from '../../diagnosis/describe-diagnosis.ts';
+import { describeFailures, withFailureRemedies } from '../../diagnosis/failures.ts';
+import type { NodeState } from '../../nodes/managed-cluster.ts';
+import { quorumSize } from '../../status/cluster-overview.ts';
+import type { NodeView } from '../../status/cluster-status.ts';
+import { describeDifference } from '../../status/compare-states.ts';
+import { staleNotes } from '../../status/staleness.ts';
+import { pidsOf, together, withVerb, type Facts, type Reading } from './reading.ts';
 
 /** Smaller lags are not reported, because under load a follower is always slightly behind. */
 const LAG_TO_MENTION = 10_000;

@@ -1,8 +1,8 @@
 /** Finds the archives of earlier clusters that `--keep` no longer asks for. */
 
-import { ARCHIVE_WARNING_MS } from '../../../../base/limits.js';
-import { printable, shellQuote } from '../../../../base/text.js';
-import type { Reading } from './reading.js';
+import { ARCHIVE_WARNING_MS } from '../../../../base/limits.ts';
+import { printable, shellQuote } from '../../../../base/text.ts';
+import type { Reading } from './reading.ts';
 
 /** An old archive is the only backup while the current one is behind or failing, so it is not named then. */
 export const outdatedArchives: Reading = ({ overview: { archive } }) => {

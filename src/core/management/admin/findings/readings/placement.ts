@@ -1,10 +1,10 @@
 /** Readings of the zones and the preferred leader. */
 
-import { advice, omnikv } from '../../../../base/advice/index.js';
-import { formatDuration } from '../../../../base/text.js';
-import { lossCostOf } from '../../../../base/zones.js';
-import { lookalikeZones } from '../../status/zone-overview.js';
-import { pidsOf, together, type Reading } from './reading.js';
+import { advice, omnikv } from '../../../../base/advice/index.ts';
+import { formatDuration } from '../../../../base/text.ts';
+import { lossCostOf } from '../../../../base/zones.ts';
+import { lookalikeZones } from '../../status/zone-overview.ts';
+import { pidsOf, together, type Reading } from './reading.ts';
 
 export const zoneRisksWrites: Reading = ({ overview: { zones } }) => {
   if (!zones?.warning) return [];

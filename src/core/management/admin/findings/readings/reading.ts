@@ -1,10 +1,10 @@
 /** What every reading gets and returns. A reading is a pure function that looks for one condition. */
 
-import type { Advice } from '../../../../base/advice/index.js';
-import { nodeList } from '../../diagnosis/describe-diagnosis.js';
-import type { Diagnosis } from '../../diagnosis/diagnosis.js';
-import type { ClusterOverview, NodeOverview } from '../../status/cluster-overview.js';
-import type { ClusterStatus } from '../../status/cluster-status.js';
+import type { Advice } from '../../../../base/advice/index.ts';
+import { nodeList } from '../../diagnosis/describe-diagnosis.ts';
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts';
+import type { ClusterOverview, NodeOverview } from '../../status/cluster-overview.ts';
+import type { ClusterStatus } from '../../status/cluster-status.ts';
 
 export interface Facts {
   readonly status: ClusterStatus;
