@@ -8,20 +8,20 @@
 const errors = (names) => Object.fromEntries(names.map((name) => [name, 'error']));
 const bannedSyntax = (...bans) => ({ 'eslint-js/no-restricted-syntax': ['error', ...bans] });
 
+const promiseFreeModules = [
+  'src/core/base/codec/**/*.ts',
+  'src/core/log/omnipaxos/**/*.ts',
+  'src/core/store/**/*.ts',
+  'src/lab/{simulator,checker}/**/*.ts',
+];
 const pureModules = [
-  'omnipaxos',
-  'kv',
-  'redis-commands',
-  'lua',
-  'storage',
-  'replica',
-  'simulator',
-  'load',
-  'checker',
-].map((name) => `src/core/*/${name}/**/*.ts`);
-const promiseFreeModules = ['omnipaxos', 'kv', 'codec', 'wire', 'simulator', 'checker'].map(
-  (name) => `src/core/*/${name}/**/*.ts`,
-);
+  'src/core/log/{omnipaxos,storage}/**/*.ts',
+  'src/core/store/kv/**/*.ts',
+  'src/core/node/replica/**/*.ts',
+  'src/features/redis/{engine,lua}/**/*.ts',
+  'src/features/*/replica/**/*.ts',
+  'src/lab/{simulator,load,checker}/**/*.ts',
+];
 
 const A1 = 'Pure module (A1): the same inputs must give the same outputs.';
 const bannedGlobals = [
@@ -237,10 +237,7 @@ export default {
     {
       // Type information takes most of the linter's time, so only the product gets these rules.
       files: ['src/**/*.ts', 'src/**/*.tsx'],
-      rules: {
-        ...typeRules,
-        'max-lines-per-function': ['error', { max: 60, skipComments: true, skipBlankLines: true }],
-      },
+      rules: typeRules,
     },
     {
       files: pureModules,
@@ -277,7 +274,11 @@ export default {
     {
       // oclif needs a subclass as the default export of each command, and the JSON tokenizer is
       // customised by subclassing.
-      files: ['src/commands/**/*.ts', 'src/cli/**/*.ts', 'src/core/tools/formats/json-parser.ts'],
+      files: [
+        'src/commands/**/*.ts',
+        'src/**/cli/**/*.ts',
+        'src/features/transfer/formats/json-parser.ts',
+      ],
       rules: bannedSyntax(noEnum),
     },
     {

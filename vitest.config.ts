@@ -20,12 +20,12 @@ const LONG = ['test/long/**/*.test.ts'];
 /** These files run a second time, with the adapters for systems other than Linux. */
 const PORTABLE = IS_WHOLE_SWEEP
   ? [
-      'test/{management/cluster,io/platform}/**/*.system.test.ts',
+      'test/core/{cluster,base/platform}/**/*.system.test.ts',
       'test/system/server.test.ts',
       'test/e2e/{shared-folder,vanished}.test.ts',
     ]
   : [
-      'test/management/cluster/{cli-lock,discard-cluster,nodes,pause,socket-directory}.system.test.ts',
+      'test/core/cluster/{cli-lock,discard-cluster,nodes,pause,socket-directory}.system.test.ts',
       'test/system/server.test.ts',
     ];
 /** This folder is a package of its own, which `npm ci` does not install. */
@@ -73,7 +73,7 @@ export default defineConfig({
   // For the dashboard's page; tsconfig.page.json tells the compiler the same.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   test: {
-    exclude: [...defaultExclude, ...(IS_LINUX ? [] : ['test/io/platform/linux/**'])],
+    exclude: [...defaultExclude, ...(IS_LINUX ? [] : ['test/core/base/platform/linux/**'])],
     // Some tests check what is written to standard output.
     disableConsoleIntercept: true,
     // These only catch hangs: a machine that is ten times slower must pass as well.
@@ -87,7 +87,7 @@ export default defineConfig({
     setupFiles: ['test/support/compare-bytes.ts'],
     coverage: {
       provider: 'v8',
-      include: ['src/core/**/*.ts'],
+      include: ['src/{core,features,lab}/**/*.ts'],
       reporter: ['text-summary', 'json-summary', 'html'],
     },
     projects: [

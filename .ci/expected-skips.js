@@ -11,7 +11,7 @@ const slowIn = (...steps) => ({ steps, reason: 'it is slow, so only a whole swee
 
 export const EXPECTED_SKIPS = [
   {
-    file: 'test/logic/redis-commands/scripting.system.test.ts',
+    file: 'test/features/redis/engine/scripting.system.test.ts',
     name: 'a running Redis',
     ...slowIn('test'),
   },
@@ -27,7 +27,7 @@ export const EXPECTED_SKIPS = [
   { file: 'test/redis-clients/outage.test.js', ...slowIn('redis-clients') },
   { file: 'test/redis-clients/timed-out-workers.test.js', ...slowIn('redis-clients') },
   {
-    file: 'test/management/cluster/nodes.system.test.ts',
+    file: 'test/core/cluster/nodes.system.test.ts',
     name: 'was killed a moment ago',
     steps: ['portable'],
     reason: 'only the Linux adapter can see that a process is exiting',

@@ -3,7 +3,7 @@
 // This file is CommonJS (see ./package.json), because Node's ES module loader is slow to start.
 
 // An old Node.js must get as far as this check, so the whole file keeps to the syntax of Node.js 12.
-// Bun and Deno report the version that they imitate. src/core/io/platform/node/node-version.ts has
+// Bun and Deno report the version that they imitate. src/core/base/platform/node/node-version.ts has
 // the same check for the programs that omnikv spawns.
 const OLDEST_NODE = 26;
 const { node, bun, deno } = process.versions;

@@ -1,6 +1,6 @@
 /** Three servers of a checkout's public library in one thread, over `MemoryStorage`. */
 
-import type * as Library from '../../src/core/index.ts';
+import type * as Library from '../../src/index.ts';
 import { moduleUrl } from '../omnikv/module-url.ts';
 
 export interface KeyValue {
@@ -17,7 +17,7 @@ export async function serversOf(
   checkoutPath: string,
   clusterName: string,
 ): Promise<() => Server[]> {
-  const url = moduleUrl(checkoutPath, 'src/core/index.ts', 'core/index.js');
+  const url = moduleUrl(checkoutPath, 'src/index.ts', 'core/index.js');
   const { MemoryStorage, OmniPaxosConfig } = (await import(url)) as typeof Library;
   return () =>
     PIDS.map((pid) => {

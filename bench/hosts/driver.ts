@@ -1,7 +1,7 @@
 /** The client of this checkout, for a cluster directory or an `omnikv://` URL. */
 
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
-import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.ts';
+import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../src/core/cluster/directory/find-cluster.ts';
 import type { Connect } from '../systems/system.ts';
 
 export const connect: Connect = async ({ address, concurrency }) => {

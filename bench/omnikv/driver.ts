@@ -5,8 +5,8 @@
  * checkout.
  */
 
-import type { Value } from '../../src/core/logic/kv/model/value.ts';
-import type * as Library from '../../src/core/runtime/client/index.ts';
+import type { Value } from '../../src/core/store/kv/model/value.ts';
+import type * as Library from '../../src/core/client/index.ts';
 import type { Connect } from '../systems/system.ts';
 import { valueOf } from '../load/values.ts';
 

@@ -3,16 +3,16 @@
  * Unlike `Kv`, it can be built on any sender, and can address single nodes.
  */
 
-import type { Value, VersionedValue } from '../../src/core/logic/kv/model/value.ts';
-import type { Operation } from '../../src/core/logic/kv/operations/index.ts';
-import type { NodeStatus } from '../../src/core/logic/wire/node-status.ts';
-import { conditionOf } from '../../src/core/runtime/client/arguments.ts';
+import type { Value, VersionedValue } from '../../src/core/store/kv/model/value.ts';
+import type { Operation } from '../../src/core/store/kv/operations/index.ts';
+import type { NodeStatus } from '../../src/core/store/wire/node-status.ts';
+import { conditionOf } from '../../src/core/client/arguments.ts';
 import {
   Client,
   type Request,
   type ResponseTo,
   type Sender,
-} from '../../src/core/runtime/client/client.ts';
+} from '../../src/core/client/client.ts';
 import type {
   CallOptions,
   PutOptions,
@@ -20,9 +20,9 @@ import type {
   ScanOptions,
   SendOptions,
   Written,
-} from '../../src/core/runtime/client/options.ts';
-import { errorOfReply, nodeStatus } from '../../src/core/runtime/client/results.ts';
-import { scanAll, scanPages, type ScanPage } from '../../src/core/runtime/client/scan-pages.ts';
+} from '../../src/core/client/options.ts';
+import { errorOfReply, nodeStatus } from '../../src/core/client/results.ts';
+import { scanAll, scanPages, type ScanPage } from '../../src/core/client/scan-pages.ts';
 
 export class Handle {
   readonly sender: Sender;

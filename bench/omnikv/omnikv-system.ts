@@ -69,7 +69,7 @@ export function omnikvOf(name: string, rootPath: string): System {
       const nodes = (await statusOf(directory, command)).map(nodeOf);
       const clientUrl = moduleUrl(
         rootPath,
-        'src/core/runtime/client/index.ts',
+        'src/core/client/index.ts',
         'core/runtime/client/index.js',
       );
       const { clusterId, sockets } = await nodesOf(directory, nodeCount);

@@ -7,8 +7,8 @@
 import { execFile } from 'node:child_process';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { startRecording } from '../../src/core/tools/checker/recording.ts';
-import { nodeStatus, openHandle, type Client } from '../../src/core/runtime/client/index.ts';
+import { startRecording } from '../../src/lab/checker/recording.ts';
+import { nodeStatus, openHandle, type Client } from '../../src/core/client/index.ts';
 import { Handle } from '../omnikv/handle.ts';
 import { BIN, nodesOf, omnikv } from '../omnikv/omnikv-system.ts';
 import {

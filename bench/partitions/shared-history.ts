@@ -6,7 +6,7 @@
  */
 
 import { closeSync, openSync, writeSync } from 'node:fs';
-import type { RecordHistoryOptions } from '../../src/core/tools/checker/recording.ts';
+import type { RecordHistoryOptions } from '../../src/lab/checker/recording.ts';
 
 const FLUSH_CHARACTERS = 64 * 1024;
 

@@ -6,10 +6,10 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { nodeClock } from '../../src/core/io/platform/node/node-clock.ts';
-import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.ts';
-import { Exposition } from '../../src/core/runtime/server/monitor/exposition.ts';
-import { QueueWatch } from '../../src/core/runtime/server/queues/queue-watch.ts';
+import { nodeClock } from '../../src/core/base/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../src/core/base/platform/node/node-scheduler.ts';
+import { Exposition } from '../../src/core/node/server/exposition.ts';
+import { QueueWatch } from '../../src/features/queues/node/queue-watch.ts';
 import { readArguments } from '../harness/arguments.ts';
 import { runScript } from '../harness/script.ts';
 import { reportTargets, say, type Target } from '../harness/targets.ts';

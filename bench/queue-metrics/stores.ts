@@ -1,7 +1,7 @@
 /** States with a long queue of each library. The keys have the layout that the library writes. */
 
-import { KvApplication } from '../../src/core/logic/kv/kv-application.ts';
-import type { Edit } from '../../src/core/logic/kv/redis/model/effect.ts';
+import { KvApplication } from '../../src/core/store/kv/kv-application.ts';
+import type { Edit } from '../../src/core/store/kv/redis/model/effect.ts';
 
 const ARGUMENT = 'x'.repeat(200);
 const QUEUE_JOBS_MS = 3_600_000;

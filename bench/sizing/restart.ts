@@ -1,4 +1,4 @@
-import { nodeStatus, openHandle } from '../../src/core/runtime/client/index.ts';
+import { nodeStatus, openHandle } from '../../src/core/client/index.ts';
 import { say } from '../harness/targets.ts';
 import { nodesOf, runOmnikv, statusOf } from '../omnikv/omnikv-system.ts';
 import { untilReady } from '../processes.ts';

@@ -1,6 +1,6 @@
 /** What a row of the sweep is given, and what it provides. */
 
-import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { Prng } from '../../src/lab/simulator/base/prng.ts';
 import type { RedisClient } from '../redis/ioredis.ts';
 import type { Servers } from '../redis/servers.ts';
 

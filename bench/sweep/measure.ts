@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { median } from '../harness/figures.ts';
 import { openRedis, type RedisClient } from '../redis/ioredis.ts';
 import type { Job, Side, SweepRow } from './job.ts';

@@ -13,7 +13,7 @@ const read = (path) => readFileSync(inRoot(path), 'utf8');
 export async function buildPlayground(plugins = []) {
   const { output } = await build({
     cwd: inRoot(),
-    input: 'src/playground/main.tsx',
+    input: 'src/lab/playground/main.tsx',
     platform: 'browser',
     tsconfig: inRoot('tsconfig.page.json'),
     plugins,
@@ -33,8 +33,8 @@ export async function buildPlayground(plugins = []) {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta http-equiv="Content-Security-Policy" content="${policy}">
 <title>OmniPaxos playground</title>
-<link rel="icon" href="data:image/svg+xml,${encodeURIComponent(read('src/page/icon.svg'))}">
-<style>${read('src/page/page.css')}${read('src/playground/playground.css')}</style>
+<link rel="icon" href="data:image/svg+xml,${encodeURIComponent(read('src/lab/page/icon.svg'))}">
+<style>${read('src/lab/page/page.css')}${read('src/lab/playground/playground.css')}</style>
 </head>
 <body>
 <div id="playground"></div>

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { createSandbox, killIfAlive } from '../support/omnikv.js';
 import { processesOf } from '../support/processes.js';
 import { Disk, mountCloningFileSystem } from './disk.js';

@@ -19,24 +19,26 @@ const SWEEPS = {
   'power-cuts': {
     pattern: /^long\/power-cuts/,
     programs: ['mkfs.ext4', 'mkfs.xfs', 'mkfs.btrfs'],
-    subject: ['src/core/io/storage', 'src/core/io/platform', 'scripts/power-cuts'],
+    subject: ['src/core/log/storage', 'src/core/base/platform', 'scripts/power-cuts'],
   },
   explore: { pattern: /^long\/explore/, programs: [] },
   seeds: {
-    pattern: /^tools\/simulator\/.*seeds/,
+    pattern: /^lab\/simulator\/.*seeds/,
     programs: [],
     subject: [
-      'src/core/logic/omnipaxos',
-      'src/core/logic/kv',
-      'src/core/logic/machine',
-      'src/core/runtime/replica',
-      'src/core/runtime/client/dispatch',
+      'src/core/log/omnipaxos',
+      'src/core/store/kv',
+      'src/features/machine/state',
+      'src/core/node/replica',
+      'src/features/machine/replica',
+      'src/features/redis/replica',
+      'src/core/client/dispatch',
     ],
   },
-  simulator: { pattern: /^(tools\/simulator\/|long\/bugbank)/, programs: [] },
+  simulator: { pattern: /^(lab\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
     pattern:
-      /^(long\/.*(archive|backup|s3|undo|rescue|drill|import|transfer)|tools\/archive|e2e\/backup)/,
+      /^(long\/.*(archive|backup|s3|undo|rescue|drill|import|transfer)|features\/backup\/archive|e2e\/backup)/,
     programs: ['redis-server', 'weed', 'aws', 'rclone', 'age', 'ip', 'nft', 'openssl'],
   },
   libraries: {

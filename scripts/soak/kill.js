@@ -10,7 +10,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { underCheckedLoad } from '../support/checked-load.js';
 import { connectTo, readAll } from '../support/cluster-client.js';
 import { createSandbox, socketsOf, withCleanup } from '../support/omnikv.js';

@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LineFile } from '../../src/cli/operations/line-file.ts';
-import { startRecording } from '../../src/core/tools/checker/recording.ts';
-import { realPorts } from '../../src/core/runtime/client/real-ports.ts';
-import { runRecordedLoop } from '../../src/core/tools/load/index.ts';
+import { startRecording } from '../../src/lab/checker/recording.ts';
+import { realPorts } from '../../src/core/client/real-ports.ts';
+import { runRecordedLoop } from '../../src/lab/load/index.ts';
 import { openClient } from './cluster-client.js';
 
 const WORKLOAD = { operation: 'mixed', keyCount: 64, valueSizeBytes: 8, durationMs: Infinity };

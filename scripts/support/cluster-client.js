@@ -1,8 +1,8 @@
 /** Connects the scripts to the cluster in a directory. */
 
 import { tmpdir } from 'node:os';
-import { findCluster } from '../../src/core/management/cluster/index.ts';
-import { openHandle } from '../../src/core/runtime/client/index.ts';
+import { findCluster } from '../../src/core/cluster/index.ts';
+import { openHandle } from '../../src/core/client/index.ts';
 import { Handle } from '../../bench/omnikv/handle.ts';
 
 /** @param {string} directory */

@@ -6,15 +6,15 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { allPids, typedNames } from '../core/management/admin/index.ts';
-import { scanAll } from '../core/runtime/client/scan-pages.ts';
+import { allPids, typedNames } from '../core/admin/index.ts';
+import { scanAll } from '../core/client/scan-pages.ts';
 import {
   connectToCluster,
   chooseCluster,
   locateCluster,
   reach,
   type ReachedCluster,
-} from '../core/management/cluster/index.ts';
+} from '../core/cluster/index.ts';
 import { packagePath } from '../core/base/package-path.ts';
 import { splitLine } from './syntax/line-syntax.ts';
 import { scanKey } from './terminal/render-value.ts';

@@ -5,8 +5,8 @@
  * log may therefore look torn (partly written), and the command prints a note about that.
  */
 
-import type { LocalCluster } from '../core/management/cluster/index.ts';
-import type { FileSystem } from '../core/io/platform/ports/index.ts';
+import type { LocalCluster } from '../core/cluster/index.ts';
+import type { FileSystem } from '../core/base/platform/ports/index.ts';
 import { ClusterCommand } from './base/cluster-command.ts';
 
 export interface LogTarget {

@@ -8,7 +8,7 @@
 
 import { homedir } from 'node:os';
 
-import type { Program } from '../core/io/platform/memory/start-flags.ts';
+import type { Program } from '../core/base/platform/memory/start-flags.ts';
 import { prepareArguments, wantsJson } from './base/arguments.ts';
 import { endOnSignalsAsProcessOne, endProcess, watchStreams } from './terminal/end-process.ts';
 import { Output } from './terminal/output.ts';

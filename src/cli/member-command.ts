@@ -7,19 +7,19 @@ import {
   nodesWithHosts,
   readAuthorityOverview,
   readRetiring,
-} from '../core/management/admin/index.ts';
+} from '../core/admin/index.ts';
 import {
   isRemote,
   localProvisioner,
   NO_PROVISIONER,
   type ReachedCluster,
-} from '../core/management/cluster/index.ts';
+} from '../core/cluster/index.ts';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/base/limits.ts';
-import type { Placement } from '../core/io/config/placement.ts';
+import type { Placement } from '../core/config/placement.ts';
 import { ClusterCommand } from './base/cluster-command.ts';
 import { byDefault, durationFlag } from './base/flags.ts';
 import { renderMembers } from './views/render-members.ts';
-import { warnIfRetiringEnds } from './views/render-retiring.ts';
+import { warnIfRetiringEnds } from '../features/backup/cli/render-retiring.ts';
 
 export function learnTimeoutFlag() {
   const description = 'how long a change of members may take, with any copying of data';

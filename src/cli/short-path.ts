@@ -9,9 +9,9 @@
  * parser.
  */
 
-import { openHandle } from '../core/runtime/client/index.ts';
-import { addressBookOf } from '../core/management/cluster/directory/cluster-addresses.ts';
-import { chooseCluster, locateCluster } from '../core/management/cluster/directory/find-cluster.ts';
+import { openHandle } from '../core/client/index.ts';
+import { addressBookOf } from '../core/cluster/directory/cluster-addresses.ts';
+import { chooseCluster, locateCluster } from '../core/cluster/directory/find-cluster.ts';
 import { EXIT, OmnikvError, UnknownOutcomeError } from '../core/base/errors.ts';
 import { AnsweredError } from './terminal/answered-error.ts';
 import { givenDirectory } from './base/arguments.ts';

@@ -2,26 +2,34 @@
 
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
-import { isOwnArchive } from '../cli/backup/backup-settings.ts';
-import { backupSettingsOf, reachOwnBucket, writingKey } from '../cli/backup/directory-access.ts';
-import { applyBucketFlags, bucketFlags, type BucketFlags } from '../cli/base/bucket-flags.ts';
+import { isOwnArchive } from '../features/backup/cli/backup-settings.ts';
+import {
+  backupSettingsOf,
+  reachOwnBucket,
+  writingKey,
+} from '../features/backup/cli/directory-access.ts';
+import {
+  applyBucketFlags,
+  bucketFlags,
+  type BucketFlags,
+} from '../features/backup/cli/bucket-flags.ts';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { snapshotTimeoutFlag } from '../cli/base/flags.ts';
-import { keyFileFlag, keyOf, noEncryptFlag, type KeyFileFlags } from '../cli/base/key-file-flag.ts';
+import {
+  keyFileFlag,
+  keyOf,
+  noEncryptFlag,
+  type KeyFileFlags,
+} from '../features/backup/cli/key-file-flag.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { advice, startNodes } from '../core/base/advice/index.ts';
 import { OmnikvError } from '../core/base/errors.ts';
-import { retentionOf } from '../core/io/config/backup-config.ts';
-import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.ts';
-import {
-  adoptCluster,
-  hasQuorum,
-  isBackupConfigured,
-  isRemote,
-} from '../core/management/cluster/index.ts';
-import { adoptArchive, describeDivergence, formatTime } from '../core/tools/archive/index.ts';
-import { resolveLocation } from '../core/tools/object-store/index.ts';
+import { retentionOf } from '../core/config/backup-config.ts';
+import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
+import { adoptCluster, hasQuorum, isBackupConfigured, isRemote } from '../core/cluster/index.ts';
+import { adoptArchive, describeDivergence, formatTime } from '../features/backup/archive/index.ts';
+import { resolveLocation } from '../features/backup/object-store/index.ts';
 
 interface AdoptFlags extends DirectoryFlags, KeyFileFlags, BucketFlags {
   readonly yes: boolean;

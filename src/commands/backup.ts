@@ -1,7 +1,11 @@
 import { string } from '@oclif/core/args';
 import { boolean, custom, string as stringFlag } from '@oclif/core/flags';
 import { advice, omnikv } from '../core/base/advice/index.ts';
-import { backupSettingsOf, reachOwnBucket, writingKey } from '../cli/backup/directory-access.ts';
+import {
+  backupSettingsOf,
+  reachOwnBucket,
+  writingKey,
+} from '../features/backup/cli/directory-access.ts';
 import {
   checkDirectoryFlag,
   ClusterCommand,
@@ -10,34 +14,39 @@ import {
 } from '../cli/base/cluster-command.ts';
 import { counted } from '../cli/terminal/counted.ts';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.ts';
-import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.ts';
+import { applyBucketFlags, bucketFlags } from '../features/backup/cli/bucket-flags.ts';
 import { guardArchive, guardNewFile, hidePath } from '../cli/base/publish-guard.ts';
-import { keyFileFlag, keyOf, noEncryptFlag, type KeyFileFlags } from '../cli/base/key-file-flag.ts';
+import {
+  keyFileFlag,
+  keyOf,
+  noEncryptFlag,
+  type KeyFileFlags,
+} from '../features/backup/cli/key-file-flag.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { parseRetention, parseSize } from '../cli/base/units.ts';
 import { readToken } from '../cli/operations/read-token.ts';
-import { renderArchiveEvent } from '../cli/views/render-archive.ts';
-import { isOwnArchive, turnBackupOff } from '../cli/backup/backup-settings.ts';
-import { DEFAULT_KEEP, retentionOf } from '../core/io/config/backup-config.ts';
-import { nodeFileSystem as fileSystem } from '../core/io/platform/node/node-file-system.ts';
-import { detectSupervision } from '../core/io/platform/supervisor.ts';
-import { keyOfToken, parseMemberList } from '../core/io/founding/index.ts';
+import { renderArchiveEvent } from '../features/backup/cli/render-archive.ts';
+import { isOwnArchive, turnBackupOff } from '../features/backup/cli/backup-settings.ts';
+import { DEFAULT_KEEP, retentionOf } from '../core/config/backup-config.ts';
+import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
+import { detectSupervision } from '../core/base/platform/supervisor.ts';
+import { keyOfToken, parseMemberList } from '../features/hosts/founding/index.ts';
 import {
   isRemote,
   storeMountPoint,
   withCredential,
   withResolvedLinks,
-} from '../core/management/cluster/index.ts';
+} from '../core/cluster/index.ts';
 import {
   archiverNameOf,
   followArchive,
   forgetAllArchives,
   forgetArchive,
   outageIfLockedOut,
-} from '../core/tools/archive/index.ts';
-import { reportBackup, takeBackup } from '../core/tools/backup/index.ts';
-import { isStandardOutput } from '../core/tools/files/index.ts';
-import { isBucketUrl, resolveLocation } from '../core/tools/object-store/index.ts';
+} from '../features/backup/archive/index.ts';
+import { reportBackup, takeBackup } from '../features/backup/snapshots/index.ts';
+import { isStandardOutput } from '../core/files/index.ts';
+import { isBucketUrl, resolveLocation } from '../features/backup/object-store/index.ts';
 
 const CREDENTIAL_NOTES: Readonly<Record<string, string>> = {
   'credentials-renewed': 'the credentials were renewed for a rotation of the authority',

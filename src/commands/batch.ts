@@ -1,7 +1,7 @@
 import { string } from '@oclif/core/args';
 import { advice, omnikv } from '../core/base/advice/index.ts';
 import { BatchCommand, batchFlags } from '../cli/operations/batch-command.ts';
-import { Input } from '../core/tools/files/index.ts';
+import { Input } from '../core/files/index.ts';
 
 export default class Batch extends BatchCommand {
   static override summary = 'Run many operations, one per line, with results in JSON.';

@@ -9,17 +9,17 @@ import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, omnikv } from '../core/base/advice/index.ts';
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/base/flags.ts';
-import { isStandardOutput } from '../core/tools/files/index.ts';
+import { isStandardOutput } from '../core/files/index.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { LineFile } from '../cli/operations/line-file.ts';
 import { renderTable } from '../cli/terminal/output.ts';
 import { withNextStep } from '../cli/base/unavailable-error.ts';
-import { connectToCluster, type ClusterLocation } from '../core/management/cluster/index.ts';
-import type { LoadOperation, LoadReport } from '../core/tools/load/index.ts';
+import { connectToCluster, type ClusterLocation } from '../core/cluster/index.ts';
+import type { LoadOperation, LoadReport } from '../lab/load/index.ts';
 import { DEFAULT_SESSION_LIMIT, MAX_VALUE_BYTES } from '../core/base/limits.ts';
-import { nodeClock } from '../core/io/platform/node/node-clock.ts';
-import { nodeRandom } from '../core/io/platform/node/node-random.ts';
-import { nodeScheduler } from '../core/io/platform/node/node-scheduler.ts';
+import { nodeClock } from '../core/base/platform/node/node-clock.ts';
+import { nodeRandom } from '../core/base/platform/node/node-random.ts';
+import { nodeScheduler } from '../core/base/platform/node/node-scheduler.ts';
 
 const OPERATIONS = ['put', 'get', 'incr', 'mixed'] as const satisfies readonly LoadOperation[];
 const MAX_KEYS = 10_000_000;
@@ -105,8 +105,8 @@ export default class Bench extends ClusterCommand {
 
   async #measure(cluster: ClusterLocation, flags: BenchFlags): Promise<LoadReport> {
     const [{ startRecording }, { runClosedLoop, runRecordedLoop }] = await Promise.all([
-      import('../core/tools/checker/recording.ts'),
-      import('../core/tools/load/index.ts'),
+      import('../lab/checker/recording.ts'),
+      import('../lab/load/index.ts'),
     ]);
     if (flags.record === '-' && this.output.isJson) {
       throw usageError('bench', '--record - and --json both need standard output');

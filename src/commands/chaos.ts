@@ -8,15 +8,15 @@
 import { boolean, string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
-import { mixOf } from '../cli/proof/chaos-mix.ts';
+import { mixOf } from '../lab/cli/chaos-mix.ts';
 import {
   actionToJson,
   chaosToJson,
   describeAction,
   describeChaos,
-} from '../cli/views/render-chaos.ts';
-import { drawSeed, formatSeed, randomOf, seedFlag } from '../cli/proof/seeds.ts';
-import { DEFAULT_CHAOS_MIX, runChaos } from '../core/management/cluster/index.ts';
+} from '../lab/cli/render-chaos.ts';
+import { drawSeed, formatSeed, randomOf, seedFlag } from '../lab/cli/seeds.ts';
+import { DEFAULT_CHAOS_MIX, runChaos } from '../core/cluster/index.ts';
 
 export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';

@@ -1,8 +1,8 @@
 import { string } from '@oclif/core/args';
 import { BaseCommand } from '../cli/base/base-command.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
-import { readHistory } from '../cli/proof/read-history.ts';
-import { describeVerdict, verdictError, verdictToJson } from '../cli/proof/render-verdict.ts';
+import { readHistory } from '../lab/cli/read-history.ts';
+import { describeVerdict, verdictError, verdictToJson } from '../lab/cli/render-verdict.ts';
 
 export default class Check extends BaseCommand {
   static override readonly effect = 'reads';
@@ -24,7 +24,7 @@ export default class Check extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Check);
-    const { checkHistory } = await import('../core/tools/checker/index.ts');
+    const { checkHistory } = await import('../lab/checker/index.ts');
     const { entries, isLastLineCut } = await readHistory(args.file);
     if (isLastLineCut) this.output.note('the last line is cut off and left out');
     // The search blocks the event loop, so Ctrl-C needs its default action to stop it.

@@ -9,8 +9,8 @@ import {
   requireValidGateway,
   type Cluster,
   type ConfigReport,
-} from '../core/management/cluster/index.ts';
-import type { Setting, SettingValue } from '../core/io/config/node-settings.ts';
+} from '../core/cluster/index.ts';
+import type { Setting, SettingValue } from '../core/config/node-settings.ts';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.ts';
 import { adviceOf, OmnikvError } from '../core/base/errors.ts';
 
@@ -82,7 +82,7 @@ export default class Config extends ClusterCommand {
   }
 
   async #showBackup(cluster: Cluster): Promise<FileReport> {
-    const { requireValidBackup } = await import('../cli/backup/backup-settings.ts');
+    const { requireValidBackup } = await import('../features/backup/cli/backup-settings.ts');
     return await this.#showSettings(cluster.layout.backupConfigFile, () =>
       requireValidBackup(cluster),
     );
@@ -129,7 +129,7 @@ async function readNodeFile(
   cluster: Cluster,
   { pid, path, error }: ConfigReport,
 ): Promise<NodeFile | undefined> {
-  const { listNodeSettings } = await import('../core/io/config/node-settings.ts');
+  const { listNodeSettings } = await import('../core/config/node-settings.ts');
   try {
     const { omniPaxos, ...server } = await readNodeConfig(cluster, pid);
     return {

@@ -3,7 +3,7 @@
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../cli/base/flags.ts';
 import { renderStop } from '../cli/views/render-report.ts';
-import { crashNodes } from '../core/management/cluster/index.ts';
+import { crashNodes } from '../core/cluster/index.ts';
 
 export default class Crash extends ClusterCommand {
   static override summary = 'Kill nodes at once (SIGKILL); recover brings them back.';

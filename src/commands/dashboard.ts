@@ -1,8 +1,8 @@
 import { boolean } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { portFlag } from '../cli/base/flags.ts';
-import { showDashboard } from '../cli/show-dashboard.ts';
-import { makePrivateIfNew } from '../core/tools/files/index.ts';
+import { showDashboard } from '../lab/cli/show-dashboard.ts';
+import { makePrivateIfNew } from '../core/files/index.ts';
 
 export default class Dashboard extends ClusterCommand {
   static override summary = 'Show the queues, keys and nodes in a browser.';

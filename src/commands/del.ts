@@ -4,7 +4,7 @@ import { nullFlag } from '../cli/base/flags.ts';
 import { argument, toFlag } from '../cli/syntax/fields.ts';
 import { CONDITION_FLAGS } from '../cli/verbs/write-verb.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import type { Client } from '../core/runtime/client/index.ts';
+import type { Client } from '../core/client/index.ts';
 import { MAX_KEYS_PER_DELETE } from '../core/base/limits.ts';
 import { VerbCommand, argsOf, flagsOf } from '../cli/operations/verb-command.ts';
 import { conditionNeedsOneKey, DEL } from '../cli/verbs/writes.ts';
@@ -51,7 +51,7 @@ export default class Del extends VerbCommand {
     const count = await this.withClient(flags, async (client) => {
       const deletedCount = await deleteMany(client, keys, flags);
       if (flags.prefix !== undefined) {
-        const { warnOfSkippedKeys } = await import('../cli/operations/skipped-keys.ts');
+        const { warnOfSkippedKeys } = await import('../features/transfer/cli/skipped-keys.ts');
         await warnOfSkippedKeys(this.output, client, 'del', { prefix: flags.prefix });
       }
       return deletedCount;

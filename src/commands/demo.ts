@@ -2,8 +2,8 @@ import { boolean } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.ts';
 import { portFlag } from '../cli/base/flags.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
-import { showDashboard } from '../cli/show-dashboard.ts';
-import { openCluster } from '../core/management/cluster/index.ts';
+import { showDashboard } from '../lab/cli/show-dashboard.ts';
+import { openCluster } from '../core/cluster/index.ts';
 
 const NODE_COUNT = 5;
 
@@ -25,7 +25,7 @@ export default class Demo extends BaseCommand {
     const { flags } = await this.parse(Demo);
     const { output, interruption } = this;
     // A test cluster removes its nodes and files even if this process is killed.
-    const { startCluster } = await import('../core/entry-points/testing/index.ts');
+    const { startCluster } = await import('../lab/testing/index.ts');
     interruption.begin();
     const start = async () => await startCluster({ nodes: NODE_COUNT });
     const lab = await this.step(`starting ${NODE_COUNT} nodes`, start);

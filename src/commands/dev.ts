@@ -6,13 +6,13 @@ import { boolean, integer, string } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.ts';
 import { warnOfCluster } from '../cli/base/publish-guard.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
-import { clusterModeFlag } from '../cli/base/gateway-flags.ts';
+import { clusterModeFlag } from '../features/redis/cli/gateway-flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { FatalInterrupt } from '../cli/job/fatal-interrupt.ts';
 import type { ProcessEnd } from '../cli/job/supervised-job.ts';
-import type { BackgroundChaos } from '../cli/proof/background-chaos.ts';
-import { mixOf } from '../cli/proof/chaos-mix.ts';
-import { drawSeed, seedFlag } from '../cli/proof/seeds.ts';
+import type { BackgroundChaos } from '../lab/cli/background-chaos.ts';
+import { mixOf } from '../lab/cli/chaos-mix.ts';
+import { drawSeed, seedFlag } from '../lab/cli/seeds.ts';
 import { counted } from '../cli/terminal/counted.ts';
 import { Output } from '../cli/terminal/output.ts';
 import { advice, omnikv } from '../core/base/advice/index.ts';
@@ -29,10 +29,10 @@ import {
   variablesOf,
   withDevServer,
   type DevServer,
-} from '../core/entry-points/development/index.ts';
-import { DEFAULT_REDIS_PORT } from '../core/io/config/redis-config.ts';
-import { workingDirectory } from '../core/io/platform/surroundings.ts';
-import { homeOf, redisFilesNote } from '../core/management/cluster/index.ts';
+} from '../lab/development/index.ts';
+import { DEFAULT_REDIS_PORT } from '../core/config/redis-config.ts';
+import { workingDirectory } from '../core/base/platform/surroundings.ts';
+import { homeOf, redisFilesNote } from '../core/cluster/index.ts';
 
 type Faults = Omit<BackgroundChaos, 'signal'>;
 
@@ -214,7 +214,7 @@ export default class Dev extends BaseCommand {
     const ending = new AbortController();
     const injecting =
       faults &&
-      import('../cli/proof/background-chaos.ts').then(({ injectFaults }) =>
+      import('../lab/cli/background-chaos.ts').then(({ injectFaults }) =>
         injectFaults(server.cluster, this.#notes, { ...faults, signal: ending.signal }),
       );
     try {

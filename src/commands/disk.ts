@@ -4,14 +4,14 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.ts';
 import { durationFlag } from '../cli/base/flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { faultDurationFlag } from '../cli/link-flags.ts';
+import { faultDurationFlag } from '../lab/cli/link-flags.ts';
 import {
   renderBrokenDisks,
   renderDiskFaultList,
   renderHealedDisks,
-} from '../cli/views/render-disks.ts';
-import { breakDisks, diskFaultsOf, healDisks } from '../core/management/admin/index.ts';
-import type { DiskFault } from '../core/logic/wire/disk-fault.ts';
+} from '../lab/cli/render-disks.ts';
+import { breakDisks, diskFaultsOf, healDisks } from '../core/admin/index.ts';
+import type { DiskFault } from '../core/store/wire/disk-fault.ts';
 
 const ACTIONS = ['delay', 'stall', 'heal'] as const;
 

@@ -1,21 +1,21 @@
 import { boolean, string } from '@oclif/core/flags';
 import { locateDamage } from '../core/base/advice/index.ts';
-import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.ts';
+import { reachOwnBucket, readingKey } from '../features/backup/cli/directory-access.ts';
 import { counted } from '../cli/terminal/counted.ts';
 import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { indexFlag } from '../cli/base/flags.ts';
-import { keyFileFlag, keyOf, type KeyFileFlags } from '../cli/base/key-file-flag.ts';
-import { clusterFlag, historyFlag } from '../cli/base/moment-flags.ts';
+import { keyFileFlag, keyOf, type KeyFileFlags } from '../features/backup/cli/key-file-flag.ts';
+import { clusterFlag, historyFlag } from '../features/backup/cli/moment-flags.ts';
 import { LogCommand } from '../cli/log-command.ts';
 import type { LogTarget } from '../cli/log-command.ts';
 import type { LogContents } from '../cli/views/log-contents.ts';
 import { renderTable } from '../cli/terminal/output.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { renderChanges, renderRanges } from '../cli/views/render-archive.ts';
-import { isArchive, openCatalog } from '../core/tools/archive/index.ts';
-import { isArchiveLocation } from '../core/tools/object-store/index.ts';
-import { collectStatus } from '../core/management/admin/index.ts';
+import { renderChanges, renderRanges } from '../features/backup/cli/render-archive.ts';
+import { isArchive, openCatalog } from '../features/backup/archive/index.ts';
+import { isArchiveLocation } from '../features/backup/object-store/index.ts';
+import { collectStatus } from '../core/admin/index.ts';
 import { OmnikvError } from '../core/base/errors.ts';
 
 const SELECTOR = /^(?:[\d,]+|all|leader|followers|random|minority|down)$/;
@@ -87,7 +87,7 @@ export default class Entries extends LogCommand {
     }
     const cluster = this.findCluster(flags);
     const [{ inspectLog }, { decidedIdxOf, gatherLog }] = await Promise.all([
-      import('../core/io/storage/index.ts'),
+      import('../core/log/storage/index.ts'),
       import('../cli/views/log-contents.ts'),
     ]);
     const nodes: JsonObject[] = [];

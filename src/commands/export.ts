@@ -8,28 +8,28 @@ import {
   reachOwnBucket,
   readingKey,
   writingKey,
-} from '../cli/backup/directory-access.ts';
+} from '../features/backup/cli/directory-access.ts';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { snapshotTimeoutFlag } from '../cli/base/flags.ts';
-import { applyBucketFlags, bucketFlags } from '../cli/base/bucket-flags.ts';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
-import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.ts';
+import { applyBucketFlags, bucketFlags } from '../features/backup/cli/bucket-flags.ts';
+import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
+import { momentFlags, momentOf, type MomentFlags } from '../features/backup/cli/moment-flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { counted } from '../cli/terminal/counted.ts';
-import { noteAgeing, noteSkew } from '../cli/views/render-ageing.ts';
-import { noteMoment } from '../cli/views/render-archive.ts';
-import { archiveSource, backupOf, openCatalog } from '../core/tools/archive/index.ts';
+import { noteAgeing, noteSkew } from '../features/backup/cli/render-ageing.ts';
+import { noteMoment } from '../features/backup/cli/render-archive.ts';
+import { archiveSource, backupOf, openCatalog } from '../features/backup/archive/index.ts';
 import {
   nodeSource,
   openBackup,
   openCurrentState,
   sortRecords,
-} from '../core/tools/backup/index.ts';
+} from '../features/backup/snapshots/index.ts';
 import { advice, again } from '../core/base/advice/index.ts';
 import { errorIdOf, OmnikvError } from '../core/base/errors.ts';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.ts';
-import { workingDirectory } from '../core/io/platform/surroundings.ts';
-import { isStandardOutput, makePrivateIfNew } from '../core/tools/files/index.ts';
+import { workingDirectory } from '../core/base/platform/surroundings.ts';
+import { isStandardOutput, makePrivateIfNew } from '../core/files/index.ts';
 import {
   checkOverwrite,
   isBucketUrl,
@@ -37,17 +37,26 @@ import {
   writeFileAt,
   type EncryptionKey,
   type ReadingKey,
-} from '../core/tools/object-store/index.ts';
-import { EXPORT_FORMATS, isExport, writeExport, writeRdb } from '../core/tools/formats/index.ts';
-import { LISTPACK_FORMS, type ListpackForm } from '../core/logic/rdb/index.ts';
+} from '../features/backup/object-store/index.ts';
+import {
+  EXPORT_FORMATS,
+  isExport,
+  writeExport,
+  writeRdb,
+} from '../features/transfer/formats/index.ts';
+import { LISTPACK_FORMS, type ListpackForm } from '../features/redis/rdb/index.ts';
 import { printable } from '../core/base/text.ts';
 import {
   describeLibraries,
   nameOfLibrary,
   SHARED,
   type OwnedLibrary,
-} from '../core/tools/import/index.ts';
-import { describeKey, readLeaderClock, type KeyPiece } from '../core/tools/redis-transfer/index.ts';
+} from '../features/transfer/import/index.ts';
+import {
+  describeKey,
+  readLeaderClock,
+  type KeyPiece,
+} from '../features/redis/key-readers/index.ts';
 
 const FORMATS = [...EXPORT_FORMATS, 'rdb'] as const;
 const FIELD_TTLS_WARNING =

@@ -1,8 +1,8 @@
 import { databaseFlag } from '../cli/base/flags.ts';
 import { writeAnswer } from '../cli/operations/operation-outcome.ts';
 import type { StoreFlags } from '../cli/operations/store-command.ts';
-import type { VersionedValue } from '../core/runtime/client/index.ts';
-import { collectStatus } from '../core/management/admin/index.ts';
+import type { VersionedValue } from '../core/client/index.ts';
+import { collectStatus } from '../core/admin/index.ts';
 import {
   VerbCommand,
   argsOf,
@@ -38,7 +38,7 @@ export default class Get extends VerbCommand {
     if (db !== undefined) {
       // A collection is read page by page.
       this.isLong = true;
-      const { printKey, withExchange } = await import('../cli/operations/database-reads.ts');
+      const { printKey, withExchange } = await import('../features/redis/cli/database-reads.ts');
       // The verb would reject a long or empty name, which a Redis key may have.
       const fallback = flags.default as string | undefined;
       const request = { db, key: args.key ?? '', fallback, showsMeta: flags.meta === true };

@@ -1,9 +1,9 @@
 /** omnikv heal: removes the faults of the named links, or all faults. It is idempotent (U7). */
 
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
-import { linksArgument } from '../cli/link-flags.ts';
-import { renderHealed } from '../cli/views/render-links.ts';
-import { healAll, healLinks, resolveLinks } from '../core/management/admin/index.ts';
+import { linksArgument } from '../lab/cli/link-flags.ts';
+import { renderHealed } from '../lab/cli/render-links.ts';
+import { healAll, healLinks, resolveLinks } from '../core/admin/index.ts';
 
 export default class Heal extends ClusterCommand {
   static override summary = 'Heal all links and disks, or only the named links.';

@@ -11,8 +11,8 @@ import { string as stringArgument } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import { advice, again } from '../core/base/advice/index.ts';
-import { reachOwnBucket, readingKey, writingKey } from '../cli/backup/directory-access.ts';
-import { applyBucketFlags } from '../cli/base/bucket-flags.ts';
+import { reachOwnBucket, readingKey, writingKey } from '../features/backup/cli/directory-access.ts';
+import { applyBucketFlags } from '../features/backup/cli/bucket-flags.ts';
 import {
   contentFlags,
   dryRunFlag,
@@ -22,30 +22,34 @@ import {
   saveFlags,
   selectionFlags,
   skipFlag,
-} from '../cli/base/import-flags.ts';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+} from '../features/transfer/cli/import-flags.ts';
+import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { BatchCommand, batchFlags, type BatchFlags } from '../cli/operations/batch-command.ts';
-import { runComparison } from '../cli/operations/compare-command.ts';
-import { parseImportLine, ReplacedByLines } from '../cli/operations/import-lines.ts';
-import { openSource, type SourceContext } from '../cli/operations/import-sources.ts';
+import { runComparison } from '../features/transfer/cli/compare-command.ts';
+import { parseImportLine, ReplacedByLines } from '../features/transfer/cli/import-lines.ts';
+import { openSource, type SourceContext } from '../features/transfer/cli/import-sources.ts';
 import {
   checkSelection,
   excuseDryRun,
   rehearseReplacement,
   runReplacement,
   selectFrom,
-} from '../cli/operations/replace-command.ts';
-import { saveOverwritten, type Saved, type SaveContext } from '../cli/operations/save-replaced.ts';
+} from '../features/transfer/cli/replace-command.ts';
+import {
+  saveOverwritten,
+  type Saved,
+  type SaveContext,
+} from '../features/transfer/cli/save-replaced.ts';
 import { counted } from '../cli/terminal/counted.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { runMeasuredStep } from '../cli/terminal/progress.ts';
-import { noteSkew } from '../cli/views/render-ageing.ts';
-import { listKeys, mixingError, resumeAdvice } from '../cli/views/render-import.ts';
-import type { Client } from '../core/runtime/client/index.ts';
+import { noteSkew } from '../features/backup/cli/render-ageing.ts';
+import { listKeys, mixingError, resumeAdvice } from '../features/transfer/cli/render-import.ts';
+import type { Client } from '../core/client/index.ts';
 import { adviceOf, EXIT, OmnikvError } from '../core/base/errors.ts';
-import { Input } from '../core/tools/files/index.ts';
-import { cutExportError, describeShortfall } from '../core/tools/formats/index.ts';
+import { Input } from '../core/files/index.ts';
+import { cutExportError, describeShortfall } from '../features/transfer/formats/index.ts';
 import {
   describeLibraries,
   importKeys,
@@ -60,12 +64,12 @@ import {
   type ImportOutcome,
   type KeyTally,
   type OverwrittenKeys,
-} from '../core/tools/import/index.ts';
+} from '../features/transfer/import/index.ts';
 import {
   readLeaderClock,
   type KeyPlace,
   type WallClock,
-} from '../core/tools/redis-transfer/index.ts';
+} from '../features/redis/key-readers/index.ts';
 
 type ImportFlags = InferredFlags<typeof Import.flags> & BatchFlags;
 

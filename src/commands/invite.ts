@@ -6,19 +6,19 @@ import type { Output } from '../cli/terminal/output.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
 import type { DirectoryFlags } from '../cli/base/cluster-command.ts';
-import { addressBookOf, type ReachedCluster } from '../core/management/cluster/index.ts';
-import { renderInvitation } from '../cli/views/render-access.ts';
-import { warnIfRetiringEnds } from '../cli/views/render-retiring.ts';
+import { addressBookOf, type ReachedCluster } from '../core/cluster/index.ts';
+import { renderInvitation } from '../features/hosts/cli/render-access.ts';
+import { warnIfRetiringEnds } from '../features/backup/cli/render-retiring.ts';
 import {
   readRetiring,
   createInvitation,
   describeReplacedHost,
   hostsOf,
-} from '../core/management/admin/index.ts';
+} from '../core/admin/index.ts';
 import { CLIENT_ROLES } from '../core/base/identity.ts';
-import type { Offer } from '../core/logic/kv/model/access.ts';
+import type { Offer } from '../core/store/kv/model/access.ts';
 import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.ts';
-import { makePrivateIfNew } from '../core/tools/files/index.ts';
+import { makePrivateIfNew } from '../core/files/index.ts';
 
 export default class Invite extends StoreCommand {
   static override summary = 'Invite a node or a client on another host.';

@@ -9,18 +9,18 @@ import { byDefault, durationFlag } from '../cli/base/flags.ts';
 import { networkFlags, networkOf } from '../cli/base/network-flags.ts';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { clusterModeFlag } from '../cli/base/gateway-flags.ts';
+import { clusterModeFlag } from '../features/redis/cli/gateway-flags.ts';
 import { readFlagText } from '../cli/operations/read-input.ts';
-import { planGateway, setUpGateway, wantedPortOf } from '../cli/gateway-port.ts';
-import { renderJoin } from '../cli/views/render-access.ts';
+import { planGateway, setUpGateway, wantedPortOf } from '../features/redis/cli/gateway-port.ts';
+import { renderJoin } from '../features/hosts/cli/render-access.ts';
 import type { Output } from '../cli/terminal/output.ts';
 import { formatEndpoint } from '../core/base/endpoint.ts';
 import { printable } from '../core/base/text.ts';
-import type { NetworkConfig } from '../core/io/config/network-config.ts';
-import { joinCluster, loopbackWarning, type JoinReport } from '../core/management/cluster/index.ts';
+import type { NetworkConfig } from '../core/config/network-config.ts';
+import { joinCluster, loopbackWarning, type JoinReport } from '../core/cluster/index.ts';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.ts';
 import { isOptionalValue } from '../cli/base/invocation.ts';
-import { installedUnitAudience } from '../core/io/platform/supervisor.ts';
+import { installedUnitAudience } from '../core/base/platform/supervisor.ts';
 
 export default class Join extends BaseCommand {
   static override summary = 'Redeem an invitation on this host.';

@@ -3,8 +3,8 @@ import { BaseCommand } from '../cli/base/base-command.ts';
 import { guardNewFile } from '../cli/base/publish-guard.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { printable } from '../core/base/text.ts';
-import { isStandardOutput } from '../core/tools/files/index.ts';
-import { createKeyFile, isBucketUrl } from '../core/tools/object-store/index.ts';
+import { isStandardOutput } from '../core/files/index.ts';
+import { createKeyFile, isBucketUrl } from '../features/backup/object-store/index.ts';
 
 export default class Keygen extends BaseCommand {
   static override summary = 'Create a key that encrypts backups and archives.';

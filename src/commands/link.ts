@@ -1,10 +1,15 @@
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { durationFlag } from '../cli/base/flags.ts';
-import { byteRateFlag, faultDurationFlag, linksArgument, percentFlag } from '../cli/link-flags.ts';
-import { renderBrokenLinks, renderFaultList } from '../cli/views/render-links.ts';
-import { shapeOf } from '../cli/link-shape.ts';
+import {
+  byteRateFlag,
+  faultDurationFlag,
+  linksArgument,
+  percentFlag,
+} from '../lab/cli/link-flags.ts';
+import { renderBrokenLinks, renderFaultList } from '../lab/cli/render-links.ts';
+import { shapeOf } from '../lab/cli/link-shape.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { breakLinks, linkFaultsOf, resolveLinks } from '../core/management/admin/index.ts';
+import { breakLinks, linkFaultsOf, resolveLinks } from '../core/admin/index.ts';
 
 export default class Link extends ClusterCommand {
   static override summary = 'Make links slow and lossy; without links, list all faults.';

@@ -8,12 +8,7 @@
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
 import { durationFlag } from '../cli/base/flags.ts';
 import { renderPause, renderResume } from '../cli/views/render-report.ts';
-import {
-  pauseNodes,
-  resumeNodes,
-  type Cluster,
-  type ResumeReport,
-} from '../core/management/cluster/index.ts';
+import { pauseNodes, resumeNodes, type Cluster, type ResumeReport } from '../core/cluster/index.ts';
 
 export default class Pause extends ClusterCommand {
   static override summary = 'Freeze nodes (SIGSTOP); resume lets them run again.';

@@ -5,7 +5,7 @@ import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { BaseCommand } from '../cli/base/base-command.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { openInBrowser } from '../cli/open-in-browser.ts';
+import { openInBrowser } from '../lab/cli/open-in-browser.ts';
 import { omnikv } from '../core/base/advice/index.ts';
 import { systemError } from '../core/base/system-error.ts';
 import { printable } from '../core/base/text.ts';

@@ -3,7 +3,7 @@ import { helpOf, usageError } from '../cli/base/to-omnikv-error.ts';
 import { checked, decodeText } from '../cli/base/value-argument.ts';
 import { advice, again } from '../core/base/advice/index.ts';
 import { OmnikvError } from '../core/base/errors.ts';
-import type { Value } from '../core/runtime/client/index.ts';
+import type { Value } from '../core/client/index.ts';
 import { VerbCommand, argsOf, flagsOf, onlyNodeFlag } from '../cli/operations/verb-command.ts';
 import { PUT } from '../cli/verbs/writes.ts';
 

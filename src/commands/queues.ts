@@ -2,13 +2,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { countFlag, databaseFlag, longTimeoutFlag } from '../cli/base/flags.ts';
-import { withExchange } from '../cli/operations/database-reads.ts';
+import { withExchange } from '../features/redis/cli/database-reads.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
 import { runStep } from '../cli/terminal/progress.ts';
-import { queuesToJson, renderQueues, type QueueReport } from '../cli/operations/queue-report.ts';
+import {
+  queuesToJson,
+  renderQueues,
+  type QueueReport,
+} from '../features/queues/cli/queue-report.ts';
 import { bytesOfText } from '../core/base/codec/byte-string.ts';
-import { ALL_DATABASES } from '../core/tools/redis-transfer/index.ts';
-import { QueueFinder } from '../core/tools/survey/index.ts';
+import { ALL_DATABASES } from '../features/redis/key-readers/index.ts';
+import { QueueFinder } from '../features/queues/survey/index.ts';
 
 /** The leader serves only other clients for at least this long after each step. */
 const PAUSE_MS = 2;

@@ -1,8 +1,8 @@
-import { ensureArchiver } from '../cli/backup/archiver.ts';
+import { ensureArchiver } from '../features/backup/cli/archiver.ts';
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
 import { startTimeoutFlag } from '../cli/base/flags.ts';
 import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.ts';
-import { awaitOrphans, recoverNodes } from '../core/management/cluster/index.ts';
+import { awaitOrphans, recoverNodes } from '../core/cluster/index.ts';
 
 export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';

@@ -3,16 +3,16 @@ import { resolve } from 'node:path';
 import { boolean, string } from '@oclif/core/flags';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { portFlag } from '../cli/base/flags.ts';
-import { gatewayConfigOf, gatewayFlags } from '../cli/base/gateway-flags.ts';
-import { describeAddress } from '../cli/redis-gateway.ts';
-import { forgetGateways } from '../core/management/admin/index.ts';
+import { gatewayConfigOf, gatewayFlags } from '../features/redis/cli/gateway-flags.ts';
+import { describeAddress } from '../features/redis/cli/redis-gateway.ts';
+import { forgetGateways } from '../core/admin/index.ts';
 import {
   gatewayDirectoryOf,
   isGatewayConfigured,
   type GatewayAddress,
-} from '../core/management/cluster/index.ts';
-import { workingDirectory } from '../core/io/platform/surroundings.ts';
-import { runGateway } from '../core/services/redis-gateway/index.ts';
+} from '../core/cluster/index.ts';
+import { workingDirectory } from '../core/base/platform/surroundings.ts';
+import { runGateway } from '../features/redis/gateway/index.ts';
 
 export default class Redis extends ClusterCommand {
   static override summary = 'Serve Redis clients in the foreground.';

@@ -2,17 +2,21 @@
 
 import { boolean } from '@oclif/core/flags';
 import { omnikv } from '../core/base/advice/index.ts';
-import { writingKey } from '../cli/backup/directory-access.ts';
-import { applyBucketFlags } from '../cli/base/bucket-flags.ts';
+import { writingKey } from '../features/backup/cli/directory-access.ts';
+import { applyBucketFlags } from '../features/backup/cli/bucket-flags.ts';
 import { longTimeoutFlag } from '../cli/base/flags.ts';
-import { saveFlags } from '../cli/base/import-flags.ts';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
+import { saveFlags } from '../features/transfer/cli/import-flags.ts';
+import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { noteTakingBack, saveOptionsOf } from '../cli/operations/save-replaced.ts';
+import { noteTakingBack, saveOptionsOf } from '../features/transfer/cli/save-replaced.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
-import { describeScope } from '../cli/views/render-replacement.ts';
+import { describeScope } from '../features/transfer/cli/render-replacement.ts';
 import { OmnikvError } from '../core/base/errors.ts';
-import { ReplacementClient, saveAndDrop, type Replacement } from '../core/tools/import/index.ts';
+import {
+  ReplacementClient,
+  saveAndDrop,
+  type Replacement,
+} from '../features/transfer/import/index.ts';
 
 export default class Replaced extends StoreCommand {
   static override summary = 'Save or discard the keys that an undo or an import replaced.';

@@ -4,36 +4,39 @@ import { resolve } from 'node:path';
 import { string as stringArgument } from '@oclif/core/args';
 import { boolean, string } from '@oclif/core/flags';
 import { advice, omnikv, START_NEW_NODE } from '../core/base/advice/index.ts';
-import { reachOwnBucket, readingKey } from '../cli/backup/directory-access.ts';
-import { archiveRoleIn, warnOfOldArchive } from '../cli/backup/old-archive.ts';
-import { shapeIn } from '../cli/backup/old-shape.ts';
+import { reachOwnBucket, readingKey } from '../features/backup/cli/directory-access.ts';
+import { archiveRoleIn, warnOfOldArchive } from '../features/backup/cli/old-archive.ts';
+import { shapeIn } from '../features/backup/cli/old-shape.ts';
 import { BaseCommand } from '../cli/base/base-command.ts';
 import { warnOfCluster } from '../cli/base/publish-guard.ts';
 import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.ts';
 import { counted } from '../cli/terminal/counted.ts';
 import { indexFlag } from '../cli/base/flags.ts';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
-import { momentFlags, momentOf, type MomentFlags } from '../cli/base/moment-flags.ts';
+import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
+import { momentFlags, momentOf, type MomentFlags } from '../features/backup/cli/moment-flags.ts';
 import { networkFlags, networkOf } from '../cli/base/network-flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { openRestoreSource, sourceEndToJson } from '../cli/operations/restore-source.ts';
-import { noteAgeing } from '../cli/views/render-ageing.ts';
-import { noteMoment } from '../cli/views/render-archive.ts';
-import { notePredecessors } from '../cli/views/render-predecessors.ts';
-import { renderRestoredAccess, type RestoredAccess } from '../cli/views/render-restored-access.ts';
+import { openRestoreSource, sourceEndToJson } from '../features/backup/cli/restore-source.ts';
+import { noteAgeing } from '../features/backup/cli/render-ageing.ts';
+import { noteMoment } from '../features/backup/cli/render-archive.ts';
+import { notePredecessors } from '../features/backup/cli/render-predecessors.ts';
+import {
+  renderRestoredAccess,
+  type RestoredAccess,
+} from '../features/backup/cli/render-restored-access.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
-import { readSavedAuthority, restoreCluster } from '../core/tools/backup/index.ts';
-import type { NodeSource, RestoreReport } from '../core/tools/backup/index.ts';
+import { readSavedAuthority, restoreCluster } from '../features/backup/snapshots/index.ts';
+import type { NodeSource, RestoreReport } from '../features/backup/snapshots/index.ts';
 import {
   configuredLocation,
   DEFAULT_INIT_NODES,
   findCluster,
   supervisedAudienceOf,
-} from '../core/management/cluster/index.ts';
-import { ClusterLayout } from '../core/io/config/cluster-layout.ts';
-import { nodeFileSystem } from '../core/io/platform/node/node-file-system.ts';
-import { installedUnitAudience } from '../core/io/platform/supervisor.ts';
-import { workingDirectory } from '../core/io/platform/surroundings.ts';
+} from '../core/cluster/index.ts';
+import { ClusterLayout } from '../core/config/cluster-layout.ts';
+import { nodeFileSystem } from '../core/base/platform/node/node-file-system.ts';
+import { installedUnitAudience } from '../core/base/platform/supervisor.ts';
+import { workingDirectory } from '../core/base/platform/surroundings.ts';
 
 export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup or an archive.';

@@ -4,7 +4,7 @@
 
 import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
 import { renderResume } from '../cli/views/render-report.ts';
-import { resumeNodes } from '../core/management/cluster/index.ts';
+import { resumeNodes } from '../core/cluster/index.ts';
 
 export default class Resume extends ClusterCommand {
   static override summary = 'Let paused nodes run again, all unless some are named.';

@@ -2,11 +2,11 @@ import { advice, omnikv, type Advice } from '../core/base/advice/index.ts';
 import { databaseFlag, longTimeoutFlag, nullFlag } from '../cli/base/flags.ts';
 import { quoteForMessage } from '../cli/terminal/output.ts';
 import { itemToJson, scanKey, scanLine } from '../cli/terminal/render-value.ts';
-import { scanPages } from '../core/runtime/client/index.ts';
+import { scanPages } from '../core/client/index.ts';
 import type { ScanRequest } from '../cli/syntax/verb.ts';
 import { VerbCommand, argsOf, flagsOf, readCommand } from '../cli/operations/verb-command.ts';
 import { SCAN } from '../cli/verbs/scan.ts';
-import { ScanCheck } from '../cli/operations/skipped-keys.ts';
+import { ScanCheck } from '../features/transfer/cli/skipped-keys.ts';
 import { zeroTerminated } from '../cli/operations/line-reader.ts';
 
 export default class Scan extends VerbCommand {
@@ -56,7 +56,7 @@ export default class Scan extends VerbCommand {
     const options = { ...readCommand(SCAN, flags, [args.prefix ?? '']), deadlineMs: flags.timeout };
     const { db } = flags;
     if (db !== undefined) {
-      const { printKeys, withExchange } = await import('../cli/operations/database-reads.ts');
+      const { printKeys, withExchange } = await import('../features/redis/cli/database-reads.ts');
       const result = await withExchange(await this.openClient(flags), flags, (exchange) =>
         printKeys(this.output, exchange, { ...options, db }),
       );

@@ -15,12 +15,12 @@ import {
   describeRun,
   describeTally,
   tallyToJson,
-} from '../cli/proof/render-simulation.ts';
-import { drawSeed, featuresFlag, formatSeed, seedFlag } from '../cli/proof/seeds.ts';
-import { describeViolation, SimulationTally } from '../cli/proof/simulation-tally.ts';
+} from '../lab/cli/render-simulation.ts';
+import { drawSeed, featuresFlag, formatSeed, seedFlag } from '../lab/cli/seeds.ts';
+import { describeViolation, SimulationTally } from '../lab/cli/simulation-tally.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { OmnikvError } from '../core/base/errors.ts';
-import type { Feature } from '../core/tools/simulator/index.ts';
+import type { Feature } from '../lab/simulator/index.ts';
 
 const MAX_NODES = 7;
 const MAX_SEEDS = 100_000_000;
@@ -65,8 +65,8 @@ export default class Simulate extends BaseCommand {
 
   async #runOne(flags: SimulateFlags): Promise<void> {
     const [{ LEGEND }, { simulateSeed }] = await Promise.all([
-      import('../core/tools/simulator/index.ts'),
-      import('../core/services/gateway-simulator/index.ts'),
+      import('../lab/simulator/index.ts'),
+      import('../lab/gateway-simulator/index.ts'),
     ]);
     const seed = flags.seed ?? drawSeed();
     // The run blocks the event loop, so Ctrl-C needs its default action to stop it.
@@ -91,8 +91,8 @@ export default class Simulate extends BaseCommand {
 
   async #runMany(flags: SimulateFlags, seedCount: number): Promise<void> {
     const [{ MARKS }, { runSeeds }] = await Promise.all([
-      import('../core/tools/simulator/index.ts'),
-      import('../cli/proof/simulation-pool.ts'),
+      import('../lab/simulator/index.ts'),
+      import('../lab/cli/simulation-pool.ts'),
     ]);
     const tally = new SimulationTally(MARKS);
     const startedMs = performance.now();

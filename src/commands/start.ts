@@ -8,8 +8,8 @@ import {
   stopChosenArchiver,
   type ArchiverStart,
   type ReportArchive,
-} from '../cli/backup/archiver.ts';
-import { backupFlags, backupOfFlags } from '../cli/backup/backup-flags.ts';
+} from '../features/backup/cli/archiver.ts';
+import { backupFlags, backupOfFlags } from '../features/backup/cli/backup-flags.ts';
 import {
   ClusterCommand,
   describeWork,
@@ -18,18 +18,18 @@ import {
   namedDirectory,
 } from '../cli/base/cluster-command.ts';
 import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.ts';
-import { clusterModeFlag, noPasswordFlag } from '../cli/base/gateway-flags.ts';
+import { clusterModeFlag, noPasswordFlag } from '../features/redis/cli/gateway-flags.ts';
 import {
   preparePort,
   requireNoUsers,
   storesNoPassword,
   wantedPortOf,
-} from '../cli/gateway-port.ts';
+} from '../features/redis/cli/gateway-port.ts';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.ts';
 import { warnOfCluster } from '../cli/base/publish-guard.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.ts';
-import { allPids, nodesThatAre } from '../core/management/admin/index.ts';
+import { allPids, nodesThatAre } from '../core/admin/index.ts';
 import {
   awaitOrphans,
   completeRescue,
@@ -47,8 +47,8 @@ import {
   type LocalCluster,
   type StartedGateway,
   type StartReport,
-} from '../core/management/cluster/index.ts';
-import { renderGatewayStart, startChosenGateway } from '../cli/redis-gateway.ts';
+} from '../core/cluster/index.ts';
+import { renderGatewayStart, startChosenGateway } from '../features/redis/cli/redis-gateway.ts';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
 

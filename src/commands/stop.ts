@@ -4,11 +4,11 @@ import { boolean } from '@oclif/core/flags';
 import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
 import { renderStop } from '../cli/views/render-report.ts';
-import { requireSavedData, stopNodes } from '../core/management/cluster/index.ts';
-import { allPids, describeFailures, findDeadNodes } from '../core/management/admin/index.ts';
+import { requireSavedData, stopNodes } from '../core/cluster/index.ts';
+import { allPids, describeFailures, findDeadNodes } from '../core/admin/index.ts';
 import { SHUTDOWN_GRACE_MS } from '../core/base/limits.ts';
-import { stopChosenArchiver } from '../cli/backup/archiver.ts';
-import { renderGatewayStop, stopChosenGateway } from '../cli/redis-gateway.ts';
+import { stopChosenArchiver } from '../features/backup/cli/archiver.ts';
+import { renderGatewayStop, stopChosenGateway } from '../features/redis/cli/redis-gateway.ts';
 
 export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';

@@ -1,6 +1,6 @@
 import { BaseCommand } from '../cli/base/base-command.ts';
-import { createToken } from '../core/io/founding/index.ts';
-import { makePrivateIfNew } from '../core/tools/files/index.ts';
+import { createToken } from '../features/hosts/founding/index.ts';
+import { makePrivateIfNew } from '../core/files/index.ts';
 
 export default class Token extends BaseCommand {
   static override readonly effect = 'reads';

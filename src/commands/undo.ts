@@ -3,26 +3,31 @@
 import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { advice } from '../core/base/advice/index.ts';
-import { readingKey, writingKey } from '../cli/backup/directory-access.ts';
+import { readingKey, writingKey } from '../features/backup/cli/directory-access.ts';
 import {
   borrowBackupAccess,
   isOwnArchive,
   type BorrowedAccess,
-} from '../cli/backup/backup-settings.ts';
+} from '../features/backup/cli/backup-settings.ts';
 import type { DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { byDefault, durationFlag, longTimeoutFlag } from '../cli/base/flags.ts';
-import { dryRunFlag, givenFlags, replacementFlags, stateFlags } from '../cli/base/import-flags.ts';
-import { keyFileFlag, keyOf } from '../cli/base/key-file-flag.ts';
-import { momentFlags, selectedMoment } from '../cli/base/moment-flags.ts';
-import { checkSelection } from '../cli/operations/replace-command.ts';
+import {
+  dryRunFlag,
+  givenFlags,
+  replacementFlags,
+  stateFlags,
+} from '../features/transfer/cli/import-flags.ts';
+import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
+import { momentFlags, selectedMoment } from '../features/backup/cli/moment-flags.ts';
+import { checkSelection } from '../features/transfer/cli/replace-command.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
-import { runForget } from '../cli/undo/forget-command.ts';
-import { runUndo } from '../cli/undo/undo-command.ts';
+import { runForget } from '../features/transfer/cli/undo/forget-command.ts';
+import { runUndo } from '../features/transfer/cli/undo/undo-command.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { OmnikvError } from '../core/base/errors.ts';
-import { addressBookOf, connectToCluster, isRemote } from '../core/management/cluster/index.ts';
-import { importBackup } from '../core/tools/archive/index.ts';
-import { isArchiveLocation, isBucketUrl } from '../core/tools/object-store/index.ts';
+import { addressBookOf, connectToCluster, isRemote } from '../core/cluster/index.ts';
+import { importBackup } from '../features/backup/archive/index.ts';
+import { isArchiveLocation, isBucketUrl } from '../features/backup/object-store/index.ts';
 
 /** The archive of an idle cluster may end a minute in the past. */
 const DEFAULT_WAIT_MS = 120_000;

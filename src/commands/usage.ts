@@ -7,7 +7,7 @@ import {
   keyToJson,
   keyToLine,
   withExchange,
-} from '../cli/operations/database-reads.ts';
+} from '../features/redis/cli/database-reads.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
 import { counted } from '../cli/terminal/counted.ts';
 import { renderTable } from '../cli/terminal/output.ts';
@@ -15,13 +15,13 @@ import { runStep } from '../cli/terminal/progress.ts';
 import { scanKey } from '../cli/terminal/render-value.ts';
 import { bytesOfText } from '../core/base/codec/byte-string.ts';
 import { formatBytes } from '../core/base/text.ts';
-import { ALL_DATABASES } from '../core/tools/redis-transfer/index.ts';
+import { ALL_DATABASES } from '../features/redis/key-readers/index.ts';
 import {
   KeySurvey,
   walkKeys,
   type MeasuredKey,
   type PrefixUsage,
-} from '../core/tools/survey/index.ts';
+} from '../features/queues/survey/index.ts';
 
 /** The leader serves only other clients for at least this long after each step. */
 const PAUSE_MS = 2;

@@ -14,7 +14,7 @@ import { LogCommand, type LogTarget } from '../cli/log-command.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { renderVerify, verifyError, verifyToJson } from '../cli/views/render-verify.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { verifyCluster } from '../core/management/admin/index.ts';
+import { verifyCluster } from '../core/admin/index.ts';
 import { OmnikvError } from '../core/base/errors.ts';
 
 export default class Verify extends LogCommand {
@@ -67,7 +67,7 @@ export default class Verify extends LogCommand {
   }
 
   async #verifyLog(target: LogTarget): Promise<{ answer: JsonObject; error?: OmnikvError }> {
-    const { verifyFiles } = await import('../core/tools/backup/index.ts');
+    const { verifyFiles } = await import('../features/backup/snapshots/index.ts');
     const { pid, isRunning } = target;
     try {
       const found = verifyFiles(target.files);

@@ -7,7 +7,7 @@ import {
   collectOverview,
   parseWaitCondition,
   waitFor,
-} from '../core/management/admin/index.ts';
+} from '../core/admin/index.ts';
 
 export default class Wait extends ClusterCommand {
   static override readonly effect = 'reads';

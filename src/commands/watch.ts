@@ -4,7 +4,7 @@ import { durationFlag, indexFlag, timeoutFlag } from '../cli/base/flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
 import { printChanges, selectorOf } from '../cli/operations/print-changes.ts';
-import { warnOfSkippedKeys } from '../cli/operations/skipped-keys.ts';
+import { warnOfSkippedKeys } from '../features/transfer/cli/skipped-keys.ts';
 import { EXIT } from '../core/base/errors.ts';
 
 export default class Watch extends StoreCommand {

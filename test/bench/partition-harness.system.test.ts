@@ -11,8 +11,8 @@ import { EtcdProxy, senderOf } from '../../bench/partitions/etcd-proxy.ts';
 import { linksFileOf, roundOf } from '../../bench/partitions/links-file.ts';
 import { renumbered, SharedHistory } from '../../bench/partitions/shared-history.ts';
 import { freePorts } from '../../bench/ports.ts';
-import { parseLinksFile } from '../../src/core/io/config/links-file.ts';
-import { CUT, NO_FAULT } from '../../src/core/logic/wire/link-fault.ts';
+import { parseLinksFile } from '../../src/core/config/links-file.ts';
+import { CUT, NO_FAULT } from '../../src/core/store/wire/link-fault.ts';
 
 it('writes the links file as the nodes read it', () => {
   const text = linksFileOf([

@@ -5,7 +5,7 @@
  * under `?mutant=ID`. A change must match exactly one place, so that it cannot silently miss.
  */
 
-import type { Feature } from '../../src/core/tools/simulator/index.ts';
+import type { Feature } from '../../src/lab/simulator/index.ts';
 import type { ScenarioName } from '../explore/scenarios.ts';
 
 export interface Edit {

@@ -6,7 +6,7 @@ import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.ts'
 import { detailTable } from '../../src/cli/views/render-status.ts';
 import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.ts';
 import { isErrorId } from '../../src/core/base/errors.ts';
-import { WAITS_FOR } from '../../src/core/logic/omnipaxos/model/waits-for.ts';
+import { WAITS_FOR } from '../../src/core/log/omnipaxos/model/waits-for.ts';
 import { labPicture, labStatus, type Lab } from '../support/lab-status.ts';
 
 const entries = readGlossary();

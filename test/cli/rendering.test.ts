@@ -2,14 +2,14 @@
  * Status, reports, progress and log lines, as people and programs read them.
  */
 
-import { findingLines, textOfLine } from '../../src/cli/views/render-findings.ts';
+import { findingLines, textOfLine } from '../../src/features/monitor/cli/render-findings.ts';
 import { SHELL } from '../../src/core/base/advice/index.ts';
 import {
   findingsOf,
   statusToJson,
   type ClusterStatus,
   type NodeView,
-} from '../../src/core/management/admin/index.ts';
+} from '../../src/core/admin/index.ts';
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,9 +21,9 @@ import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/ren
 import { renderRecover, renderStop } from '../../src/cli/views/render-report.ts';
 import { detailTable, healthError, statusNotes } from '../../src/cli/views/render-status.ts';
 import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.ts';
-import type { InspectedItem } from '../../src/core/io/storage/index.ts';
-import { toFailure } from '../../src/core/runtime/server/fatal.ts';
-import { ioError } from '../../src/core/io/storage/format/storage-errors.ts';
+import type { InspectedItem } from '../../src/core/log/storage/index.ts';
+import { toFailure } from '../../src/core/node/server/fatal.ts';
+import { ioError } from '../../src/core/log/storage/format/storage-errors.ts';
 import { labStatus, type Lab } from '../support/lab-status.ts';
 import { memoryOutput } from '../support/memory-output.ts';
 

@@ -9,14 +9,14 @@ import { describe, expect, it } from 'vitest';
 import { COMMAND_GROUPS } from '../../src/cli/base/command-groups.ts';
 import { drawCluster } from '../../src/cli/views/draw-cluster.ts';
 import { drawCommandList, drawFirstSteps } from '../../src/cli/views/draw-help.ts';
-import { drawTop } from '../../src/cli/views/draw-top.ts';
-import type { TimedLine } from '../../src/cli/views/event-lines.ts';
-import { renderWhy } from '../../src/cli/views/render-why.ts';
+import { drawTop } from '../../src/features/monitor/cli/draw-top.ts';
+import type { TimedLine } from '../../src/features/monitor/cli/event-lines.ts';
+import { renderWhy } from '../../src/features/monitor/cli/render-why.ts';
 import { wrapText } from '../../src/cli/terminal/wrap-text.ts';
-import { eventsBetween } from '../../src/core/management/admin/events/cluster-events.ts';
-import { describeEvent } from '../../src/core/management/admin/events/describe-events.ts';
-import type { ClusterOverview } from '../../src/core/management/admin/status/cluster-overview.ts';
-import { explainStatus } from '../../src/core/management/admin/findings/explain-cluster.ts';
+import { eventsBetween } from '../../src/features/monitor/events/cluster-events.ts';
+import { describeEvent } from '../../src/features/monitor/events/describe-events.ts';
+import type { ClusterOverview } from '../../src/core/admin/status/cluster-overview.ts';
+import { explainStatus } from '../../src/features/monitor/findings/explain-cluster.ts';
 import { labPicture, labStatus, labSummary, type Lab } from '../support/lab-status.ts';
 
 const SIZES = [

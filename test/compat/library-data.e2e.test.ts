@@ -10,7 +10,7 @@ import {
   PersistentStorage,
   replicate,
   withStopSigns,
-} from '../../src/core/index.ts';
+} from '../../src/index.ts';
 import type { TempCluster } from '../support/temp-cluster.ts';
 import { copyOf } from './recorded-data.ts';
 

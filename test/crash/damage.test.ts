@@ -7,7 +7,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../src/core/base/errors.ts';
-import { verifyLog } from '../../src/core/io/storage/index.ts';
+import { verifyLog } from '../../src/core/log/storage/index.ts';
 import { IS_CRASH_SOAK, TIMEOUT_MS } from '../support/crash-checks.ts';
 import { DamageOracle, type Expectation } from '../support/damage-oracle.ts';
 import { append, ballot, LogRun, snapshot } from '../support/log-run.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { jsonCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
-import { collectWarnings, Programs } from '../entry-points/library/programs.ts';
+import { jsonCodec, PersistentStorage } from '../../src/core/log/storage/index.ts';
+import { collectWarnings, Programs } from '../core/log/library/programs.ts';
 import { crashStates } from '../support/crash-states.ts';
 import { StorageBench } from '../support/storage-bench.ts';
 import { sweep } from '../support/sweep.ts';

@@ -8,9 +8,9 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
 import { PATIENT } from '../support/patient-timeout.ts';
-import { parseInvitation } from '../../src/core/io/certificates/index.ts';
-import { readAddressesFile } from '../../src/core/io/config/addresses-file.ts';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { parseInvitation } from '../../src/features/hosts/certificates/index.ts';
+import { readAddressesFile } from '../../src/core/config/addresses-file.ts';
+import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 

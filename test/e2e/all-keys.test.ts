@@ -3,10 +3,10 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
-import type { Client } from '../../src/core/runtime/client/index.ts';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
-import { fileOf } from '../logic/rdb/local-files.ts';
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
+import type { Client } from '../../src/core/client/index.ts';
+import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
+import { fileOf } from '../features/redis/rdb/local-files.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 

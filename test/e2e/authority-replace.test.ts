@@ -3,7 +3,7 @@
 import { cpSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { keyIdOf, readSavedAuthority } from '../../src/core/io/certificates/index.ts';
+import { keyIdOf, readSavedAuthority } from '../../src/features/hosts/certificates/index.ts';
 import { advised, paste } from '../support/rescue-hosts.ts';
 import { RotationDrill, trustOf } from '../support/rotation-drill.ts';
 import type { TempCluster } from '../support/temp-cluster.ts';

@@ -19,13 +19,13 @@ import {
   readCredentials,
   readSavedAuthority,
   renewalRequestCodec,
-} from '../../src/core/io/certificates/index.ts';
-import { realScheduler } from '../../src/core/io/platform/node/real-time.ts';
-import { dial } from '../../src/core/io/transport/dial.ts';
-import type { FrameSocket } from '../../src/core/io/transport/frame-socket.ts';
-import { callNode } from '../../src/core/io/transport/port/node-service.ts';
-import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.ts';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
+} from '../../src/features/hosts/certificates/index.ts';
+import { realScheduler } from '../../src/core/base/platform/node/real-time.ts';
+import { dial } from '../../src/core/transport/dial.ts';
+import type { FrameSocket } from '../../src/core/transport/frame-socket.ts';
+import { callNode } from '../../src/features/hosts/port/node-service.ts';
+import { PROTOCOL_VERSIONS } from '../../src/core/store/wire/index.ts';
+import { PORT_SERVICES } from '../../src/features/hosts/port-services/index.ts';
 import { RotationDrill, trustOf } from '../support/rotation-drill.ts';
 import type { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

@@ -14,7 +14,7 @@ import {
   encodeClientRequest,
   encodeHello,
   PROTOCOL_VERSIONS,
-} from '../../src/core/logic/wire/index.ts';
+} from '../../src/core/store/wire/index.ts';
 import { ServerCluster } from '../support/server-process.ts';
 import type { Client } from '../support/handle.ts';
 

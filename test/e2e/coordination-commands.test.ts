@@ -1,7 +1,7 @@
 /** The commands for expiry, transactions and the quota, on a real cluster. */
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.ts';
+import { HIGHEST_LEVEL } from '../../src/core/store/kv/model/format-constants.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { startCluster, type TestCluster } from '../../src/lab/testing/index.ts';
 import { ROOT } from '../style/sources.ts';
 import { until } from '../support/until.ts';
 

@@ -4,8 +4,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/entry-points/api/index.ts';
-import { follow, track } from '../entry-points/api/virtual-cluster.ts';
+import { connect, type Kv } from '../../src/core/api/index.ts';
+import { follow, track } from '../core/api/virtual-cluster.ts';
 import { readRoot, ROOT } from '../style/sources.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { Examples } from '../support/examples.ts';

@@ -6,13 +6,13 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { connect } from '../../src/core/entry-points/api/index.ts';
-import type { KeyListing } from '../../src/core/services/dashboard/key-listing.ts';
-import type { ActionRecord, Scene, ScenesAnswer } from '../../src/core/services/dashboard/scene.ts';
+import { connect } from '../../src/core/api/index.ts';
+import type { KeyListing } from '../../src/lab/dashboard/key-listing.ts';
+import type { ActionRecord, Scene, ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
-import { getWords, putWords } from '../../src/page/state/commands.ts';
+import { getWords, putWords } from '../../src/lab/page/state/commands.ts';
 
 const cluster = new TempCluster();
 const running = new Set<Run>();

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
-import type { ScenesAnswer } from '../../src/core/services/dashboard/scene.ts';
+import type { ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { until } from '../support/until.ts';

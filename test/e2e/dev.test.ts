@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
 import { sendSignal } from '../../src/cli/job/job-processes.ts';
-import { machine } from '../../src/core/io/platform/machine.ts';
+import { machine } from '../../src/core/base/platform/machine.ts';
 import { cliEnvironment, outputOf, RUN_JS } from '../support/cli.ts';
 import { PATIENT } from '../support/patient-timeout.ts';
 import { RunProcess } from '../support/run-process.ts';

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Client } from '../../src/core/runtime/client/client.ts';
+import { Client } from '../../src/core/client/client.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
-import { startCluster } from '../../src/core/entry-points/testing/index.ts';
+import { startCluster } from '../../src/lab/testing/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 

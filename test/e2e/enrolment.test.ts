@@ -4,8 +4,12 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../../src/core/io/founding/index.ts';
-import { enrol } from '../../src/core/management/cluster/enrol.ts';
+import {
+  keyOfToken,
+  parseMemberList,
+  SMOKE_TEST_OFFER,
+} from '../../src/features/hosts/founding/index.ts';
+import { enrol } from '../../src/features/hosts/cluster/enrol.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { RunProcess } from '../support/run-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

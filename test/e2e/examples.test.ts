@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../bench/ports.ts';
-import { HISTORY_HEADER } from '../../src/core/tools/checker/index.ts';
+import { HISTORY_HEADER } from '../../src/lab/checker/index.ts';
 import { RUN_JS, cliEnvironment } from '../support/cli.ts';
 import { countingEntries, writeBackup } from '../support/state-files.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

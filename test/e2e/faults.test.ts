@@ -5,7 +5,7 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { parseBallot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import { parseBallot } from '../../src/core/log/omnipaxos/model/ballot.ts';
 import { RUN_JS, cliEnvironment } from '../support/cli.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
+import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 const FILL = `for i = 1, 5000 do redis.call('HSET', 'large', i, string.rep('v', 100)) end

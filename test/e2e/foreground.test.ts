@@ -13,8 +13,8 @@ import {
   initCluster,
   startNodes,
   type LocalCluster,
-} from '../../src/core/management/cluster/index.ts';
-import { waitFor } from '../../src/core/management/admin/index.ts';
+} from '../../src/core/cluster/index.ts';
+import { waitFor } from '../../src/core/admin/index.ts';
 
 const environment = { temporaryDirectory: tmpdir() };
 const PROGRAM = fileURLToPath(new URL('../../bin/run.js', import.meta.url));

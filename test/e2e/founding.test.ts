@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
 import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
-import { answerCodec, keyOfToken } from '../../src/core/io/founding/index.ts';
-import { silentLogger } from '../../src/core/io/platform/node/file-logger.ts';
-import { nodeClock } from '../../src/core/io/platform/node/node-clock.ts';
-import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.ts';
-import { TlsListener } from '../../src/core/io/transport/port/tls-listener.ts';
+import { answerCodec, keyOfToken } from '../../src/features/hosts/founding/index.ts';
+import { silentLogger } from '../../src/core/base/platform/node/file-logger.ts';
+import { nodeClock } from '../../src/core/base/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../src/core/base/platform/node/node-scheduler.ts';
+import { TlsListener } from '../../src/features/hosts/port/tls-listener.ts';
 import { RunProcess } from '../support/run-process.ts';
 import { filesWith } from '../support/search-files.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

@@ -4,10 +4,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { SocketExchange } from '../logic/redis-commands/differential/exchange.ts';
-import { libraryOf, NOT_FOUND } from '../logic/redis-commands/function-scenarios.ts';
+import { SocketExchange } from '../features/redis/engine/differential/exchange.ts';
+import { libraryOf, NOT_FOUND } from '../features/redis/engine/function-scenarios.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
-import { SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+import { SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const REPLACE = ['--replace', '--yes'];
 const MISSING = NOT_FOUND.trim();

@@ -28,8 +28,8 @@ const PROGRAM_PAGES = [
   'docs/node/testing.md',
   'docs/embed/state-machines.md',
   'docs/embed/operating-machines.md',
-  'src/core/entry-points/api/README.md',
-  'src/core/entry-points/replicate/README.md',
+  'src/core/api/README.md',
+  'src/features/machine/README.md',
 ];
 
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;

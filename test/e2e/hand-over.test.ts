@@ -119,7 +119,7 @@ describe('stop', () => {
       }
     });
     // A stopping leader waits only briefly, so on a busy machine some stops end in an election.
-    // test/runtime/replica/hand-over.test.ts covers the hand-over itself in virtual time.
+    // test/core/node/replica/hand-over.test.ts covers the hand-over itself in virtual time.
     await until(() => countOf('took-over') > before, 'a hand-over in a log');
   });
 

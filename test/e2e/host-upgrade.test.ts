@@ -11,7 +11,7 @@ import { freePorts } from '../../bench/ports.ts';
 import {
   HIGHEST_LEVEL,
   LOWEST_SERVED_LEVEL,
-} from '../../src/core/logic/kv/model/format-constants.ts';
+} from '../../src/core/store/kv/model/format-constants.ts';
 import { contentsOf, differingKeys, recordedContents } from '../compat/contents.ts';
 import { releaseFile } from '../compat/package-under-test.ts';
 import { ROOT } from '../style/sources.ts';

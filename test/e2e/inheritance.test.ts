@@ -16,8 +16,8 @@ import {
 } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import { parseRunFile } from '../../src/core/io/config/run-file.ts';
-import { systemKind } from '../../src/core/io/platform/system.ts';
+import { parseRunFile } from '../../src/core/config/run-file.ts';
+import { systemKind } from '../../src/core/base/platform/system.ts';
 import { RUN_JS } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 

@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { parseLinksFile } from '../../src/core/io/config/links-file.ts';
+import { parseLinksFile } from '../../src/core/config/links-file.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 interface NodeJson {

@@ -16,8 +16,8 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { connect } from '../../src/core/entry-points/api/index.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { connect } from '../../src/core/api/index.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { DamagedHosts, HOSTS } from '../support/damaged-hosts.ts';
 import { sweep } from '../support/sweep.ts';
 import { pace, until } from '../support/until.ts';

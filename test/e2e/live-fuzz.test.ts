@@ -11,9 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
-import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/logic/wire/index.ts';
-import { decodeClientRequests } from '../../src/core/logic/wire/client-request-codec.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
+import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/store/wire/index.ts';
+import { decodeClientRequests } from '../../src/core/store/wire/client-request-codec.ts';
 import { ByteEditor } from '../fuzz/byte-editor.ts';
 import { createCorpus, type Sample } from '../fuzz/corpus.ts';
 import { seal } from '../fuzz/frame-damage.ts';

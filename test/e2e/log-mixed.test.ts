@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
-import * as current from '../../src/core/index.ts';
-import type { Library } from '../entry-points/library/fault-run.ts';
-import { Network, THREE } from '../entry-points/library/network.ts';
-import { collectWarnings, type Sent } from '../entry-points/library/programs.ts';
+import * as current from '../../src/index.ts';
+import type { Library } from '../core/log/library/fault-run.ts';
+import { Network, THREE } from '../core/log/library/network.ts';
+import { collectWarnings, type Sent } from '../core/log/library/programs.ts';
 import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
 
 const warnings = collectWarnings();

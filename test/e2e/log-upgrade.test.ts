@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 
-import * as current from '../../src/core/index.ts';
-import { collectWarnings } from '../entry-points/library/programs.ts';
+import * as current from '../../src/index.ts';
+import { collectWarnings } from '../core/log/library/programs.ts';
 import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
 
 type Library = typeof current;

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import * as current from '../../src/core/index.ts';
-import { silentLogger as logger } from '../../src/core/io/platform/node/file-logger.ts';
-import type { AnyMachine } from '../../src/core/logic/machine/machine.ts';
-import { bankWith } from '../runtime/replica/verification-scenarios.ts';
+import * as current from '../../src/index.ts';
+import { silentLogger as logger } from '../../src/core/base/platform/node/file-logger.ts';
+import type { AnyMachine } from '../../src/features/machine/state/machine.ts';
+import { bankWith } from '../features/machine/replica/verification-scenarios.ts';
 import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
 import { until } from '../support/until.ts';
 

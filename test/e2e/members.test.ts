@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { findCluster } from '../../src/core/management/cluster/index.ts';
+import { findCluster } from '../../src/core/cluster/index.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

@@ -7,7 +7,7 @@ import {
   checkTransport,
   routesOf,
   type Transport,
-} from '../entry-points/library/transports.ts';
+} from '../core/log/library/transports.ts';
 import { requireInstalled } from '../support/jest.ts';
 
 function transportOf(name: string): Transport {

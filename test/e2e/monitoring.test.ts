@@ -18,7 +18,7 @@ import { text as readAll } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Redis } from 'ioredis';
 
-import { flagsFor } from '../../src/core/io/platform/memory/start-flags.ts';
+import { flagsFor } from '../../src/core/base/platform/memory/start-flags.ts';
 import { ROOT } from '../style/sources.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

@@ -14,13 +14,16 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
 import { bytesOfHex } from '../../src/core/base/bytes.ts';
-import { ensureNodeCredentials, readCredentials } from '../../src/core/io/certificates/index.ts';
-import { ClusterLayout } from '../../src/core/io/config/cluster-layout.ts';
+import {
+  ensureNodeCredentials,
+  readCredentials,
+} from '../../src/features/hosts/certificates/index.ts';
+import { ClusterLayout } from '../../src/core/config/cluster-layout.ts';
 import { tcpEndpoint } from '../../src/core/base/endpoint.ts';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
-import { TlsWorld } from '../io/transport/tls-fixtures.ts';
+import { TlsWorld } from '../features/hosts/tls/tls-fixtures.ts';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.43';

@@ -13,7 +13,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
-import type { KeyPage } from '../../src/core/services/dashboard/key-listing.ts';
+import type { KeyPage } from '../../src/lab/dashboard/key-listing.ts';
 import type { Lab } from '../support/lab-status.ts';
 import { MARKUP } from '../support/made-up-keys.ts';
 import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.ts';

@@ -9,7 +9,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
-import { SCENES } from '../../src/playground/model/scenes.ts';
+import { SCENES } from '../../src/lab/playground/model/scenes.ts';
 import { applyEdits } from '../bugbank/mutant-plugin.ts';
 import { MUTANTS } from '../bugbank/mutants.ts';
 import { cliEnvironment } from '../support/cli.ts';

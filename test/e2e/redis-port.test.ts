@@ -17,7 +17,10 @@ import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { createAuthority, issueServerCertificate } from '../../src/core/io/certificates/index.ts';
+import {
+  createAuthority,
+  issueServerCertificate,
+} from '../../src/features/hosts/certificates/index.ts';
 import { RunProcess } from '../support/run-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

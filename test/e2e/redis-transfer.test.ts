@@ -11,8 +11,8 @@ import {
   SAMPLE_KEY_COUNT,
   sampleCommands,
   type DumpedKey,
-} from '../tools/redis-transfer/sample-data.ts';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+} from '../features/redis/key-readers/sample-data.ts';
+import { HAS_REDIS, SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const HAS_OPENSSL = spawnSync('openssl', ['version']).status === 0;
 const PASSWORD = 'p@ss/wörd';

@@ -7,12 +7,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { freePorts } from '../../bench/ports.ts';
 import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.ts';
-import { connect } from '../../src/core/entry-points/api/connect.ts';
-import type { ActionRecord, ScenesAnswer } from '../../src/core/services/dashboard/scene.ts';
+import { connect } from '../../src/core/api/connect.ts';
+import type { ActionRecord, ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
 import { packagePath } from '../../src/core/base/package-path.ts';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.ts';
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
+import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
 import { printedIn } from '../support/printed-command.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { PATIENT } from '../support/patient-timeout.ts';

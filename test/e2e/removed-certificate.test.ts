@@ -2,8 +2,8 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 
-import { isRemoved } from '../../src/core/logic/kv/model/access.ts';
-import { findCluster, manage } from '../../src/core/management/cluster/index.ts';
+import { isRemoved } from '../../src/core/store/kv/model/access.ts';
+import { findCluster, manage } from '../../src/core/cluster/index.ts';
 import { TwoHosts } from '../support/two-hosts.ts';
 import { until } from '../support/until.ts';
 

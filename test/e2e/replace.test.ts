@@ -9,8 +9,8 @@ import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { holdAt } from '../support/held-command.ts';
 import { PATIENT } from '../support/patient-timeout.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
-import { firstDifference } from '../tools/redis-transfer/sample-data.ts';
-import { SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+import { firstDifference } from '../features/redis/key-readers/sample-data.ts';
+import { SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const REPLACE = ['--replace', '--yes'];
 

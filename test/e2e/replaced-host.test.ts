@@ -4,8 +4,8 @@ import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { changeMembers } from '../../src/core/management/admin/index.ts';
-import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.ts';
+import { changeMembers } from '../../src/core/admin/index.ts';
+import { findCluster, localProvisioner, manage } from '../../src/core/cluster/index.ts';
 import { filledIn, printedIn } from '../support/printed-command.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
-import type { replicate } from '../../src/core/index.ts';
-import { HIGHEST_LEVEL } from '../../src/core/logic/kv/model/format-constants.ts';
-import { all, closeAll, testNodes, withCode } from '../runtime/embedded/nodes.ts';
+import type { replicate } from '../../src/index.ts';
+import { HIGHEST_LEVEL } from '../../src/core/store/kv/model/format-constants.ts';
+import { all, closeAll, testNodes, withCode } from '../features/machine/embedded/nodes.ts';
 import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.ts';
 
 let released: { readonly run: typeof replicate };

@@ -78,7 +78,7 @@ it('the bank keeps every transfer once, while its nodes are killed and one loses
 });
 
 it('a node leaves no trace in its process, also in a worker thread', async () => {
-  const { stdout } = await execaNode(join(ROOT, 'test/logic/machine/guest-program.js'), [
+  const { stdout } = await execaNode(join(ROOT, 'test/features/machine/state/guest-program.js'), [
     join(directory, 'guest'),
   ]);
   expect(stdout.split('\n')).toEqual(['main: 6', 'worker: 6']);

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { readSavedAuthority } from '../../src/core/tools/backup/index.ts';
+import { readSavedAuthority } from '../../src/features/backup/snapshots/index.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { envelopeOf } from '../support/cli.ts';
 import { advised, clusterIdOf, paste, rescueQuickly } from '../support/rescue-hosts.ts';

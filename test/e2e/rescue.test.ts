@@ -6,8 +6,8 @@
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { afterAll, expect, it, vi } from 'vitest';
 
-import { findCluster, manage } from '../../src/core/management/cluster/index.ts';
-import { MemberWatch } from '../../src/core/tools/rescue/member-watch.ts';
+import { findCluster, manage } from '../../src/core/cluster/index.ts';
+import { MemberWatch } from '../../src/features/backup/rescue/member-watch.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { clusterIdOf, rescueQuickly, startHosts } from '../support/rescue-hosts.ts';
 import { filesWith } from '../support/search-files.ts';

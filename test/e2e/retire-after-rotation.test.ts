@@ -9,10 +9,10 @@ import {
   issueCertificate,
   parseCredentials,
   readSavedAuthority,
-} from '../../src/core/io/certificates/index.ts';
-import { realScheduler } from '../../src/core/io/platform/node/real-time.ts';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
-import { callNode } from '../../src/core/io/transport/port/node-service.ts';
+} from '../../src/features/hosts/certificates/index.ts';
+import { realScheduler } from '../../src/core/base/platform/node/real-time.ts';
+import { PORT_SERVICES } from '../../src/features/hosts/port-services/index.ts';
+import { callNode } from '../../src/features/hosts/port/node-service.ts';
 import type { TempCluster } from '../support/temp-cluster.ts';
 import { rotate, TwoHosts } from '../support/two-hosts.ts';
 import { until } from '../support/until.ts';

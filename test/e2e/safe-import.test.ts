@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+import { HAS_REDIS, SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const cluster = new TempCluster();
 let fileCount = 0;

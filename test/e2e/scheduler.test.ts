@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
-import type { NodeStatus } from '../../src/core/index.ts';
+import type { NodeStatus } from '../../src/index.ts';
 import { TypedProgram } from '../support/typed-program.ts';
 import { until } from '../support/until.ts';
 

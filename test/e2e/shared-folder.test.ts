@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { systemKind } from '../../src/core/io/platform/system.ts';
+import { systemKind } from '../../src/core/base/platform/system.ts';
 import { envelopeOf } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 

@@ -17,7 +17,7 @@ import { basename } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { GUARD_FILE } from '../../src/core/io/platform/ports/index.ts';
+import { GUARD_FILE } from '../../src/core/base/platform/ports/index.ts';
 import { cliEnvironment, RUN_JS, type CliResult } from '../support/cli.ts';
 import { filledIn, printedIn } from '../support/printed-command.ts';
 import { removeDirectoryInUse } from '../support/remove-directory.ts';

@@ -3,8 +3,8 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 
-import { checkStoppedArchive } from '../../src/cli/backup/stopped-archive.ts';
-import { findArchiver, findCluster, stopNodes } from '../../src/core/management/cluster/index.ts';
+import { checkStoppedArchive } from '../../src/features/backup/cli/stopped-archive.ts';
+import { findArchiver, findCluster, stopNodes } from '../../src/core/cluster/index.ts';
 import { untilArchiver } from '../support/kept-backup.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 

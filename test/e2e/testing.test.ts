@@ -12,14 +12,14 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 
-import { parseHistory } from '../../src/core/tools/checker/index.ts';
-import { discardCluster, findCluster } from '../../src/core/management/cluster/index.ts';
+import { parseHistory } from '../../src/lab/checker/index.ts';
+import { discardCluster, findCluster } from '../../src/core/cluster/index.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
 import {
   startCluster,
   type StartClusterOptions,
   type TestCluster,
-} from '../../src/core/entry-points/testing/index.ts';
+} from '../../src/lab/testing/index.ts';
 import { cliEnvironment } from '../support/cli.ts';
 import { sweep } from '../support/sweep.ts';
 import { until } from '../support/until.ts';

@@ -9,11 +9,11 @@ import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { MAX_RECORDED_CHANGES } from '../../src/core/base/limits.ts';
-import { SETTINGS_DATABASE } from '../../src/core/logic/kv/model/format-constants.ts';
-import { piecesOf } from '../../src/core/logic/kv/redis/snapshot-parts.ts';
-import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.ts';
-import { backupSource } from '../../src/core/tools/backup/index.ts';
-import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { SETTINGS_DATABASE } from '../../src/core/store/kv/model/format-constants.ts';
+import { piecesOf } from '../../src/core/store/kv/redis/snapshot-parts.ts';
+import { SnapshotEncoder } from '../../src/core/store/wire/snapshot-codec.ts';
+import { backupSource } from '../../src/features/backup/snapshots/index.ts';
+import { openCatalog } from '../../src/features/backup/archive/index.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import type { CliResult } from '../support/cli.ts';
 import { holdAt } from '../support/held-command.ts';

@@ -5,8 +5,8 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { commandLine } from '../../src/core/base/text.ts';
-import { openCatalog } from '../../src/core/tools/archive/index.ts';
-import { storePointer } from '../../src/core/tools/archive/successor-places.ts';
+import { openCatalog } from '../../src/features/backup/archive/index.ts';
+import { storePointer } from '../../src/features/backup/archive/successor-places.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { patiently } from '../support/patient-timeout.ts';

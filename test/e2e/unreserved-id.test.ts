@@ -2,9 +2,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
 import { errorIdOf } from '../../src/core/base/errors.ts';
-import { changeMembers } from '../../src/core/management/admin/index.ts';
-import { findCluster, localProvisioner, manage } from '../../src/core/management/cluster/index.ts';
-import { nodeStatus } from '../../src/core/runtime/client/index.ts';
+import { changeMembers } from '../../src/core/admin/index.ts';
+import { findCluster, localProvisioner, manage } from '../../src/core/cluster/index.ts';
+import { nodeStatus } from '../../src/core/client/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 

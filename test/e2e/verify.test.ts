@@ -4,8 +4,8 @@
 
 import { renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findCluster } from '../../src/core/management/cluster/index.ts';
-import { snapshotFile } from '../../src/core/io/storage/index.ts';
+import { findCluster } from '../../src/core/cluster/index.ts';
+import { snapshotFile } from '../../src/core/log/storage/index.ts';
 import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { isArchiveReported, readBackupsFile } from '../../src/core/io/config/backups-file.ts';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { isArchiveReported, readBackupsFile } from '../../src/core/config/backups-file.ts';
+import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

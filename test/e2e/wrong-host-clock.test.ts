@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
-import { runWrites, unitOf } from '../../src/core/tools/redis-transfer/index.ts';
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
+import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 const SHIFTED_CLOCK = join(import.meta.dirname, '../compat/shifted-clock.cjs');

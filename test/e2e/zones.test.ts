@@ -3,8 +3,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster } from '../../src/core/entry-points/testing/index.ts';
-import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.ts';
+import { startCluster } from '../../src/lab/testing/index.ts';
+import type { ZoneOverview } from '../../src/core/admin/status/zone-overview.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 

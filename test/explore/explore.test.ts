@@ -63,7 +63,7 @@ describe('the search', () => {
     const outcome = await runJob(planned('stale-stop-sign:72'));
     const transcript = outcome.kind === 'found' ? outcome.transcript : outcome.kind;
     await expect(transcript).toMatchFileSnapshot(
-      '../logic/omnipaxos/transcripts/stale-stop-sign.txt',
+      '../core/log/omnipaxos/transcripts/stale-stop-sign.txt',
     );
   });
 

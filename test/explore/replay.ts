@@ -5,8 +5,8 @@
  * messages that these instances have sent. A finding that it confirms is therefore real.
  */
 
-import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
-import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.ts';
+import { formatBallot } from '../../src/core/log/omnipaxos/model/ballot.ts';
+import { describeMessage } from '../../src/lab/simulator/base/describe-message.ts';
 import { formatLog, type Input } from './model/inputs.ts';
 import { checkCluster, mostDecided, Violation } from './model/invariants.ts';
 import { recover } from './model/recovery.ts';

@@ -1,6 +1,6 @@
 /** The building blocks of the scenarios. */
 
-import type { NextMembers } from '../../src/core/logic/omnipaxos/reconfiguration.ts';
+import type { NextMembers } from '../../src/core/log/omnipaxos/reconfiguration.ts';
 import type { MessageKind } from './model/scenario.ts';
 
 export const HEARTBEATS: readonly MessageKind[] = ['heartbeatRequest', 'heartbeatReply'];

@@ -10,9 +10,9 @@ import {
 } from '../../src/core/base/limits.ts';
 import { protocolError } from '../../src/core/base/codec/decoded.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
-import type { MessageCodec } from '../../src/core/io/certificates/index.ts';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
-import type { Decoded } from '../../src/core/logic/wire/index.ts';
+import type { MessageCodec } from '../../src/features/hosts/certificates/index.ts';
+import { PORT_SERVICES } from '../../src/features/hosts/port-services/index.ts';
+import type { Decoded } from '../../src/core/store/wire/index.ts';
 import {
   decodeClientRequest,
   decodeCommand,
@@ -29,16 +29,16 @@ import {
   encodeRelay,
   encodeServerReply,
   FRAME_KIND,
-} from '../../src/core/logic/wire/index.ts';
+} from '../../src/core/store/wire/index.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../src/core/logic/wire/announcement-codec.ts';
-import { decodeLoginClaim, encodeLoginClaim } from '../../src/core/logic/wire/login-claim-codec.ts';
-import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/logic/wire/zone-codec.ts';
-import { announcement } from '../logic/wire/access-arbitraries.ts';
-import * as arbitrary from '../logic/wire/arbitraries.ts';
-import { bodyOf } from '../logic/wire/frames.ts';
+} from '../../src/core/store/wire/announcement-codec.ts';
+import { decodeLoginClaim, encodeLoginClaim } from '../../src/core/store/wire/login-claim-codec.ts';
+import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/store/wire/zone-codec.ts';
+import { announcement } from '../core/store/wire/access-arbitraries.ts';
+import * as arbitrary from '../core/store/wire/arbitraries.ts';
+import { bodyOf } from '../core/store/wire/frames.ts';
 import { fieldsOf, type Field } from './field-spans.ts';
 import { PORT_MESSAGES } from './port-services.ts';
 

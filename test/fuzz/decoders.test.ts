@@ -17,19 +17,19 @@ const ENOUGH_FRAMES = 200_000;
 const SEED = process.env.OMNIKV_FUZZ_SEED ?? '1';
 const DECODER_FOLDERS = [
   'src/core/base/codec',
-  'src/core/logic/kv/model',
-  'src/core/logic/kv/operations',
-  'src/core/logic/wire',
+  'src/core/store/kv/model',
+  'src/core/store/kv/operations',
+  'src/core/store/wire',
 ];
 /** Generous, but far too short for a decoder whose work grows faster than its input. */
 const TIMEOUT_MS = 60_000 + FRAMES / 5;
 
 const OUT_OF_REACH = [
-  // These do not fit in a mutant. test/logic/wire/limits.test.ts and frame-batch.test.ts cover them.
+  // These do not fit in a mutant. test/core/store/wire/limits.test.ts and frame-batch.test.ts cover them.
   'too many items',
   'a command that is too large',
   'more than ${maxItems} items in a frame',
-  // test/logic/kv/malformed-operations.test.ts covers these.
+  // test/core/store/kv/malformed-operations.test.ts covers these.
   'a TTL of 0',
   'no tickets',
   'a TTL that is set and kept',

@@ -6,7 +6,7 @@
  */
 
 import { ByteReader } from '../../src/core/base/codec/byte-reader.ts';
-import type { Decoded } from '../../src/core/logic/wire/index.ts';
+import type { Decoded } from '../../src/core/store/wire/index.ts';
 
 export type FieldKind = 'u8' | 'uint' | 'fixed' | 'text';
 

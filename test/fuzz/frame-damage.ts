@@ -3,8 +3,8 @@
  * damaged frame.
  */
 
-import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
-import { crc32OfRange } from '../../src/core/logic/wire/index.ts';
+import type { Prng } from '../../src/lab/simulator/base/prng.ts';
+import { crc32OfRange } from '../../src/core/store/wire/index.ts';
 
 const HEADER_BYTES = 12;
 const TRAILER_BYTES = 4;

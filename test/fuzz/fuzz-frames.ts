@@ -6,9 +6,9 @@
  * is untested.
  */
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
-import type { Decoded, FrameResult } from '../../src/core/logic/wire/index.ts';
-import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/logic/wire/index.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
+import type { Decoded, FrameResult } from '../../src/core/store/wire/index.ts';
+import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/store/wire/index.ts';
 import { ByteEditor } from './byte-editor.ts';
 import { createCorpus, type Codec, type Sample } from './corpus.ts';
 import { damageFrame, seal } from './frame-damage.ts';

@@ -4,7 +4,7 @@
  * blind mutations.
  */
 
-import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { Prng } from '../../src/lab/simulator/base/prng.ts';
 import type { ByteEditor } from './byte-editor.ts';
 import type { Sample } from './corpus.ts';
 import type { Field, FieldKind } from './field-spans.ts';

@@ -6,7 +6,7 @@ import type {
   PORT_SERVICES,
   RequestTo,
   ResponseOf,
-} from '../../src/core/io/port-services/index.ts';
+} from '../../src/features/hosts/port-services/index.ts';
 
 const text = fc.string({ maxLength: 40 });
 const number = fc.nat();

@@ -4,23 +4,23 @@ import { expect, it } from 'vitest';
 
 import { ByteWriter } from '../../src/core/base/codec/byte-writer.ts';
 import { decodeAll } from '../../src/core/base/codec/decoded.ts';
-import { readEffects } from '../../src/core/logic/kv/redis/effect-codec.ts';
+import { readEffects } from '../../src/core/store/kv/redis/effect-codec.ts';
 import {
   loadRedisPart,
   readRedisPart,
   redisParts,
   writeRedisPart,
-} from '../../src/core/logic/kv/redis/snapshot-parts.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+} from '../../src/core/store/kv/redis/snapshot-parts.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import {
   chunksOf,
   encodeEffects,
   loadChunks,
   randomEffect,
   RedisState,
-} from '../logic/kv/redis/redis-state.ts';
+} from '../core/store/kv/redis/redis-state.ts';
 import { sweep } from '../support/sweep.ts';
-import { mutate } from '../logic/wire/mutation.ts';
+import { mutate } from '../core/store/wire/mutation.ts';
 
 const MUTANTS = sweep({ part: 4_000, whole: 200_000 });
 const prng = new Prng(process.env.OMNIKV_FUZZ_SEED ?? '1');

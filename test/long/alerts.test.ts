@@ -26,8 +26,8 @@ import {
 } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
-import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.ts';
+import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../src/core/cluster/directory/find-cluster.ts';
 import { ALERT_NAMES, AlertRules, type Course } from '../support/alert-rules.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.ts';

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { startCluster, type TestCluster } from '../../src/lab/testing/index.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until, wallClockMs } from '../support/until.ts';

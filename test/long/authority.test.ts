@@ -9,8 +9,8 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { readSavedAuthority } from '../../src/core/io/certificates/index.ts';
-import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { readSavedAuthority } from '../../src/features/hosts/certificates/index.ts';
+import { openCatalog } from '../../src/features/backup/archive/index.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { cliEnvironment, envelopeOf, RUN_JS } from '../support/cli.ts';
 import { PATIENT } from '../support/patient-timeout.ts';

@@ -5,9 +5,9 @@ import { execa } from 'execa';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import type { NodeStatus } from '../../src/core/logic/wire/node-status.ts';
-import { connectToCluster, findCluster } from '../../src/core/management/cluster/index.ts';
-import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import type { NodeStatus } from '../../src/core/store/wire/node-status.ts';
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
+import { openCatalog } from '../../src/features/backup/archive/index.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { cliEnvironment } from '../support/cli.ts';
 import { lacksHosts } from '../support/hosts.ts';

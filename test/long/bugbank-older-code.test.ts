@@ -5,15 +5,15 @@ import { expect, it } from 'vitest';
 import { loaderOf } from '../bugbank/loader.ts';
 import { MACHINE_EFFECT_MUTANTS, NEEDS_RELEASES } from '../bugbank/mutants/machine-effects.ts';
 import { NEEDS_OLDER_CODE, OUTCOME_MUTANTS } from '../bugbank/mutants/outcomes.ts';
-import type * as OlderCode from '../tools/simulator/older-code.ts';
-import type * as Releases from '../tools/simulator/releases.ts';
+import type * as OlderCode from '../lab/simulator/older-code.ts';
+import type * as Releases from '../lab/simulator/releases.ts';
 
 const MAX_SEEDS = 200;
 const mutants = OUTCOME_MUTANTS.filter((each) => each.unseenBySimulator === NEEDS_OLDER_CODE);
 
 it.each(mutants)('a seed notices mutant $id: $title', { timeout: 600_000 }, async ({ id }) => {
   const load = loaderOf(`?mutant=${id}`);
-  const { runWithOlderCode } = await load<typeof OlderCode>('test/tools/simulator/older-code.ts');
+  const { runWithOlderCode } = await load<typeof OlderCode>('test/lab/simulator/older-code.ts');
   let violation: string | undefined;
   for (let seed = 1; seed <= MAX_SEEDS && violation === undefined; seed++)
     violation = runWithOlderCode(seed).violation;
@@ -25,7 +25,7 @@ it.each(MACHINE_EFFECT_MUTANTS.filter((each) => each.unseenBySimulator === NEEDS
   { timeout: 600_000 },
   async ({ id }) => {
     const load = loaderOf(`?mutant=${id}`);
-    const { runReleases } = await load<typeof Releases>('test/tools/simulator/releases.ts');
+    const { runReleases } = await load<typeof Releases>('test/lab/simulator/releases.ts');
     let violation: string | undefined;
     for (let seed = 1; seed <= MAX_SEEDS && violation === undefined; seed++)
       violation = runReleases(seed).violation;

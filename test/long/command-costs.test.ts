@@ -6,8 +6,8 @@
 
 import { expect, test } from 'vitest';
 
-import { REDIS_COMMANDS } from '../../src/core/logic/redis-commands/commands/table.ts';
-import { LocalRedis } from '../logic/redis-commands/local-redis.ts';
+import { REDIS_COMMANDS } from '../../src/features/redis/engine/commands/table.ts';
+import { LocalRedis } from '../features/redis/engine/local-redis.ts';
 
 interface Subject {
   /** Creates the key `k` at a multiple of its usual size. */

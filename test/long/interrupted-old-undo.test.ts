@@ -9,7 +9,7 @@ import { holdAt } from '../support/held-command.ts';
 import { releasedBuild } from '../support/released-build.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
-import { CHAIN_IN_CHORD, CHORD_SIZE, sidekiqJob } from '../tools/undo/job-states.ts';
+import { CHAIN_IN_CHORD, CHORD_SIZE, sidekiqJob } from '../features/transfer/undo/job-states.ts';
 
 const RELEASE_0_7 = '0a76e47eb7b02af386054a9667513829b2ce677a';
 

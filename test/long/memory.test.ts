@@ -6,7 +6,7 @@ import { execaNode } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { MALLOC_ENVIRONMENT } from '../../src/core/io/platform/memory/start-flags.ts';
+import { MALLOC_ENVIRONMENT } from '../../src/core/base/platform/memory/start-flags.ts';
 import { ROOT } from '../style/sources.ts';
 import { RunProcess } from '../support/run-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

@@ -11,7 +11,7 @@ import { describe, expect, it, onTestFinished, vi, type TestContext } from 'vite
 import { freePorts } from '../../bench/ports.ts';
 import { NarrowLink } from '../../bench/slow-link/link.ts';
 import { Sites } from '../../bench/slow-link/sites.ts';
-import { defineMachine, issueCredentials, replicate } from '../../src/core/index.ts';
+import { defineMachine, issueCredentials, replicate } from '../../src/index.ts';
 import { ROOT } from '../style/sources.ts';
 import { MockBucket } from '../support/mock-bucket.ts';
 import { useS3Endpoint } from '../support/s3-server.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { startCluster, type TestCluster } from '../../src/lab/testing/index.ts';
 import { pace } from '../support/until.ts';
 
 const JOB_COUNT = 500_000;

@@ -4,11 +4,17 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { beforeEach, expect, it, vi, type MockInstance } from 'vitest';
 
-import type { Edit, Effect } from '../../src/core/logic/kv/redis/model/effect.ts';
-import { packEntry } from '../../src/core/logic/kv/redis/stream/entry.ts';
-import { idOf } from '../../src/core/logic/kv/redis/stream/id.ts';
+import type { Edit, Effect } from '../../src/core/store/kv/redis/model/effect.ts';
+import { packEntry } from '../../src/core/store/kv/redis/stream/entry.ts';
+import { idOf } from '../../src/core/store/kv/redis/stream/id.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../src/core/base/limits.ts';
-import { chunksOf, expire, loadChunks, RedisState, set } from '../logic/kv/redis/redis-state.ts';
+import {
+  chunksOf,
+  expire,
+  loadChunks,
+  RedisState,
+  set,
+} from '../core/store/kv/redis/redis-state.ts';
 
 const MILLION = 1_000_000;
 /** For compiled code, and slabs that are not full yet. */

@@ -10,7 +10,7 @@ import { execa, execaSync } from 'execa';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
+import { startCluster, type TestCluster } from '../../src/lab/testing/index.ts';
 import { until } from '../support/until.ts';
 
 const SETTING = 'notify-keyspace-events';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { withRealRedis } from '../logic/redis-commands/differential/real-redis.ts';
-import { exactLru, hitRateOf, type Cache } from '../logic/redis-commands/skewed-load.ts';
-import { PAGE, replicaHitRate } from '../runtime/replica/skewed-cache.ts';
+import { withRealRedis } from '../features/redis/engine/differential/real-redis.ts';
+import { exactLru, hitRateOf, type Cache } from '../features/redis/engine/skewed-load.ts';
+import { PAGE, replicaHitRate } from '../features/redis/replica/skewed-cache.ts';
 
 const LOAD = { keyCount: 100_000, requestCount: 200_000, skew: 0.9 };
 

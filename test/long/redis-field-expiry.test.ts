@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { startCluster } from '../../src/core/entry-points/testing/index.ts';
+import { startCluster } from '../../src/lab/testing/index.ts';
 
 const FIELD_COUNT = 1_000_000;
 const FILL_COUNT = 10_000;

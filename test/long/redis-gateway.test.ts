@@ -7,10 +7,10 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
-import { locateCluster } from '../../src/core/management/cluster/directory/find-cluster.ts';
-import { startCluster, type TestCluster } from '../../src/core/entry-points/testing/index.ts';
-import { encodeCommand } from '../services/redis-gateway/resp-streams.ts';
+import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.ts';
+import { locateCluster } from '../../src/core/cluster/directory/find-cluster.ts';
+import { startCluster, type TestCluster } from '../../src/lab/testing/index.ts';
+import { encodeCommand } from '../features/redis/gateway/resp-streams.ts';
 import { until } from '../support/until.ts';
 
 const MiB = 1024 * 1024;

@@ -13,7 +13,7 @@ import { Hosts, lacksHosts, type Host } from '../support/hosts.ts';
 import { OMNIKV } from '../support/run-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+import { HAS_REDIS, SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const MiB = 2 ** 20;
 const SIZE = 64 * MiB;

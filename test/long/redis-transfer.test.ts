@@ -4,8 +4,12 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { sweep } from '../support/sweep.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
-import { firstDifference, manyKeys, type DumpedKey } from '../tools/redis-transfer/sample-data.ts';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+import {
+  firstDifference,
+  manyKeys,
+  type DumpedKey,
+} from '../features/redis/key-readers/sample-data.ts';
+import { HAS_REDIS, SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const KEY_COUNT = sweep({ part: 20_000, whole: 400_000 });
 const TIMEOUT_MS = 3_000_000;

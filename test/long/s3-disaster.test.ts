@@ -11,8 +11,8 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { openStore } from '../../src/core/tools/object-store/index.ts';
-import { readAll } from '../../src/core/tools/object-store/store.ts';
+import { openStore } from '../../src/features/backup/object-store/index.ts';
+import { readAll } from '../../src/features/backup/object-store/store.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { codeBlocks } from '../support/console-examples.ts';
 import { BUCKET, S3Server } from '../support/s3-server.ts';

@@ -9,9 +9,9 @@ import {
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { outdatedArchives } from '../../src/core/management/admin/findings/readings/outdated-archives.ts';
-import type { Facts } from '../../src/core/management/admin/findings/readings/reading.ts';
-import { openStore } from '../../src/core/tools/object-store/index.ts';
+import { outdatedArchives } from '../../src/features/monitor/findings/readings/outdated-archives.ts';
+import type { Facts } from '../../src/features/monitor/findings/readings/reading.ts';
+import { openStore } from '../../src/features/backup/object-store/index.ts';
 import { readRoot } from '../style/sources.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { RUN_JS } from '../support/cli.ts';

@@ -10,12 +10,12 @@ import {
   checkNewFile,
   isArchiveLocation,
   openStore,
-} from '../../src/core/tools/object-store/index.ts';
-import { readAll } from '../../src/core/tools/object-store/store.ts';
+} from '../../src/features/backup/object-store/index.ts';
+import { readAll } from '../../src/features/backup/object-store/store.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { BUCKET, S3_KEYS, S3Server } from '../support/s3-server.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
-import { noise, testContract } from '../tools/object-store/contract.ts';
+import { noise, testContract } from '../features/backup/object-store/contract.ts';
 
 const MIB = 2 ** 20;
 const server = await S3Server.create();

@@ -18,17 +18,17 @@ import {
   readSavedAuthority,
   renewalRequestCodec,
   successorRequestCodec,
-} from '../../src/core/io/certificates/index.ts';
-import { realScheduler } from '../../src/core/io/platform/node/real-time.ts';
-import { callNode } from '../../src/core/io/transport/port/node-service.ts';
-import { connectTls, contextOf } from '../../src/core/io/transport/tls/tls-connect.ts';
-import { FrameSocket } from '../../src/core/io/transport/frame-socket.ts';
+} from '../../src/features/hosts/certificates/index.ts';
+import { realScheduler } from '../../src/core/base/platform/node/real-time.ts';
+import { callNode } from '../../src/features/hosts/port/node-service.ts';
+import { connectTls, contextOf } from '../../src/features/hosts/tls/tls-connect.ts';
+import { FrameSocket } from '../../src/core/transport/frame-socket.ts';
 import {
   decodeHelloReply,
   encodeHello,
   PROTOCOL_VERSIONS,
-} from '../../src/core/logic/wire/index.ts';
-import { PORT_SERVICES } from '../../src/core/io/port-services/index.ts';
+} from '../../src/core/store/wire/index.ts';
+import { PORT_SERVICES } from '../../src/features/hosts/port-services/index.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { IN_FLIGHT } from '../support/job-load.ts';
 import { RotationDrill } from '../support/rotation-drill.ts';

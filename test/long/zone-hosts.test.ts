@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { encodeLinksFile, NO_LINKS } from '../../src/core/io/config/links-file.ts';
-import { NO_FAULT } from '../../src/core/logic/wire/link-fault.ts';
-import type { ZoneOverview } from '../../src/core/management/admin/status/zone-overview.ts';
+import { encodeLinksFile, NO_LINKS } from '../../src/core/config/links-file.ts';
+import { NO_FAULT } from '../../src/core/store/wire/link-fault.ts';
+import type { ZoneOverview } from '../../src/core/admin/status/zone-overview.ts';
 import { Hosts, lacksHosts, type Host, type HostProcess } from '../support/hosts.ts';
 import { LONG_LOCKS, startLoad, urlBeside, type JobCounter } from '../support/job-load.ts';
 import { OMNIKV } from '../support/run-process.ts';

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { readRoot } from '../style/sources.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { pace, until } from '../support/until.ts';
-import { HAS_REDIS, SourceRedis } from '../tools/redis-transfer/source-redis.ts';
+import { HAS_REDIS, SourceRedis } from '../features/redis/key-readers/source-redis.ts';
 
 const HOUR_MS = 3_600_000;
 const GUIDE = readRoot('docs/redis/moving.md');

@@ -45,7 +45,7 @@ describe("CI's summary", () => {
   it.each([
     ['of another test', 'portable', SERVER_TESTS, 'serves reads', 'skipped'],
     ['in another step', 'test', SERVER_TESTS, LISTED, 'skipped'],
-    ['in another file', 'portable', 'test/base/errors.test.ts', LISTED, 'todo'],
+    ['in another file', 'portable', 'test/core/base/errors.test.ts', LISTED, 'todo'],
   ])('fails on a skip %s, and names the test', (_, step, file, name, testStatus) => {
     const { status, stdout } = summarise(step, file, name, testStatus);
     expect(stdout).toContain(`FAILED ${file}: ${name}`);

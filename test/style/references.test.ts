@@ -15,7 +15,7 @@ const CITATION = /(?<![\w\\-])([A-Z][1-9]\d{0,2})(?![\w-])/g;
 /** A row of the table of numbers: the letter, its subject, the highest number and the retired ones. */
 const NUMBERS = /^\| ([A-Z]) \|[^|]+\| (\d+) \|([\d, ]+)\|$/gm;
 /** This file cites no rule, but has integer types of BITFIELD that look like citations. */
-const BITFIELD_TYPES = 'test/logic/redis-commands/differential/generators/strings.ts';
+const BITFIELD_TYPES = 'test/features/redis/engine/differential/generators/strings.ts';
 const FILE_NAME = /`([a-z\d/.-]+\.(?:ts|js))`/g;
 
 function matches(text: string, pattern: RegExp): string[] {
@@ -23,7 +23,7 @@ function matches(text: string, pattern: RegExp): string[] {
 }
 
 const INDEX = 'src/core/RULES.md';
-const PAGES = sourceFiles(['src/core'], ['RULES.md']).filter(({ path }) => path !== INDEX);
+const PAGES = sourceFiles(['src'], ['RULES.md']).filter(({ path }) => path !== INDEX);
 const DEFINED = PAGES.flatMap(({ text }) => matches(text, RULE));
 
 it('every number up to the highest of its letter is either retired or defined once', () => {

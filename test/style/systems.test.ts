@@ -10,7 +10,7 @@ const WHICH_SYSTEM = /\bprocess\.platform\b|\bos\.platform\(|\bOMNIKV_PLATFORM\b
 describe('systems', () => {
   it('only platform/linux/ uses /proc, abstract sockets and direct writes', () => {
     const others = sourceFiles(['src', 'bin']).filter(
-      ({ path }) => !path.startsWith('src/core/io/platform/linux/'),
+      ({ path }) => !path.startsWith('src/core/base/platform/linux/'),
     );
     const found = others.filter(({ text }) => LINUX_ALONE.test(text));
     expect(found.map(({ path }) => path)).toEqual([]);
@@ -18,6 +18,6 @@ describe('systems', () => {
 
   it('only one file checks which system it runs on', () => {
     const found = sourceFiles(['src', 'bin']).filter(({ text }) => WHICH_SYSTEM.test(text));
-    expect(found.map(({ path }) => path)).toEqual(['src/core/io/platform/system.ts']);
+    expect(found.map(({ path }) => path)).toEqual(['src/core/base/platform/system.ts']);
   });
 });

@@ -1,9 +1,9 @@
 /** Made-up nodes for the tests of `member abandon`. By default, nodes 3 and 4 of four survive. */
 
 import { membershipOf, type Configuration } from '../../src/core/base/membership.ts';
-import type { NodeStatus } from '../../src/core/logic/wire/node-status.ts';
-import type { NodeAnswer } from '../../src/core/management/admin/nodes/managed-cluster.ts';
-import type { Survivor } from '../../src/core/runtime/server/abandonment.ts';
+import type { NodeStatus } from '../../src/core/store/wire/node-status.ts';
+import type { NodeAnswer } from '../../src/core/admin/nodes/managed-cluster.ts';
+import type { Survivor } from '../../src/core/node/server/abandonment.ts';
 
 export const REQUEST = { kind: 'abandon', ends: 1, survivors: [3, 4], isCheck: false } as const;
 

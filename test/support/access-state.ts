@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 
-import { KvStateMachine } from '../../src/core/logic/kv/kv-state-machine.ts';
-import type { Offer } from '../../src/core/logic/kv/model/access.ts';
-import type { AccessChange } from '../../src/core/logic/kv/operations/access.ts';
-import { decodeCommand, encodeCommand } from '../../src/core/logic/kv/operations/command-codec.ts';
+import { KvStateMachine } from '../../src/core/store/kv/kv-state-machine.ts';
+import type { Offer } from '../../src/core/store/kv/model/access.ts';
+import type { AccessChange } from '../../src/core/store/kv/operations/access.ts';
+import { decodeCommand, encodeCommand } from '../../src/core/store/kv/operations/command-codec.ts';
 import type {
   Command,
   CommandReply,
   OperationReply,
-} from '../../src/core/logic/kv/operations/command.ts';
+} from '../../src/core/store/kv/operations/command.ts';
 import type { Configuration } from '../../src/core/base/membership.ts';
 
 export const EXPIRES_AT_MS = 1_000;

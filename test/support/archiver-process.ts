@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-import { openCatalog } from '../../src/core/tools/archive/index.ts';
+import { openCatalog } from '../../src/features/backup/archive/index.ts';
 import { cliEnvironment, RUN_JS } from './cli.ts';
 import { until } from './until.ts';
 

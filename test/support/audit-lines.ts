@@ -1,22 +1,22 @@
 /** Collects the lines of an audit log, and drives a client service and a gateway into it. */
 
 import type { Caller } from '../../src/core/base/identity.ts';
-import { AuditLog } from '../../src/core/io/platform/audit-log.ts';
-import type { Logger } from '../../src/core/io/platform/ports/index.ts';
+import { AuditLog } from '../../src/core/base/platform/audit-log.ts';
+import type { Logger } from '../../src/core/base/platform/ports/index.ts';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,
-} from '../../src/core/io/transport/accepted-client.ts';
+} from '../../src/core/transport/accepted-client.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../src/core/logic/wire/client-messages.ts';
-import { PROTOCOL_VERSIONS } from '../../src/core/logic/wire/handshake-codec.ts';
+} from '../../src/core/store/wire/client-messages.ts';
+import { PROTOCOL_VERSIONS } from '../../src/core/store/wire/handshake-codec.ts';
 import {
   ClientService,
   type ClientServiceOptions,
-} from '../../src/core/runtime/server/client-service.ts';
-import { RequestMeter } from '../../src/core/runtime/server/monitor/request-meter.ts';
+} from '../../src/core/node/server/client-service.ts';
+import { RequestMeter } from '../../src/features/monitor/node/request-meter.ts';
 
 export class AuditLines {
   nowMs = 0;

@@ -4,7 +4,7 @@
  * The simulated disk must catch them, or its passing runs prove nothing.
  */
 
-import type { FileHandle, FileSystem } from '../../src/core/io/platform/ports/index.ts';
+import type { FileHandle, FileSystem } from '../../src/core/base/platform/ports/index.ts';
 import type { Wrap } from './storage-run.ts';
 
 type Handles = (handle: FileHandle, defer: (run: () => void) => void) => Partial<FileHandle>;

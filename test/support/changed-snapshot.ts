@@ -2,10 +2,10 @@
 
 import { readFileSync } from 'node:fs';
 
-import { readSnapshot } from '../../src/core/tools/backup/index.ts';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
-import { snapshotFile } from '../../src/core/io/storage/index.ts';
-import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.ts';
+import { readSnapshot } from '../../src/features/backup/snapshots/index.ts';
+import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
+import { snapshotFile } from '../../src/core/log/storage/index.ts';
+import { SnapshotEncoder } from '../../src/core/store/wire/snapshot-codec.ts';
 import type { TempCluster } from './temp-cluster.ts';
 
 /** Stops node 3, and finds the snapshot that its log names. */

@@ -9,10 +9,10 @@
 import { checkedTick } from './checked-tick.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
 import type { Configuration } from '../../src/core/base/membership.ts';
-import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { StopSign, StopSigns } from '../../src/core/logic/omnipaxos/model/stop-sign.ts';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { Ballot } from '../../src/core/log/omnipaxos/model/ballot.ts';
+import type { StopSign, StopSigns } from '../../src/core/log/omnipaxos/model/stop-sign.ts';
+import { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { ClusterNode, type NodeHooks } from './cluster-node.ts';
 import { Invariants, InvariantViolation, type DecidingQuorum } from './invariants.ts';
 import { GOOD_LINK, Network, type Range } from './network.ts';

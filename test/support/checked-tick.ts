@@ -2,7 +2,7 @@
  * Ticks of a test cluster, with a check of `quietTicks`.
  */
 
-import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import type { OmniPaxos } from '../../src/core/log/omnipaxos/omnipaxos.ts';
 import { InvariantViolation } from './invariants.ts';
 
 /**

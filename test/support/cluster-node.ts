@@ -12,8 +12,8 @@ import {
   type OmniPaxosOptions,
   type ProtocolEvent,
   type ReadOutcome,
-} from '../../src/core/logic/omnipaxos/omnipaxos.ts';
-import type { Message } from '../../src/core/logic/omnipaxos/model/messages.ts';
+} from '../../src/core/log/omnipaxos/omnipaxos.ts';
+import type { Message } from '../../src/core/log/omnipaxos/model/messages.ts';
 import { ControlledStorage, Disk } from './controlled-storage.ts';
 import { snapshotInfo } from './snapshots.ts';
 

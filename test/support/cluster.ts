@@ -8,13 +8,13 @@
 import { checkedTick } from './checked-tick.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
 import { TICK_MS } from '../../src/core/base/limits.ts';
-import { formatBallot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { OmniPaxosOptions, ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+import { formatBallot } from '../../src/core/log/omnipaxos/model/ballot.ts';
+import type { OmniPaxosOptions, ProtocolEvent } from '../../src/core/log/omnipaxos/omnipaxos.ts';
 import { ClusterNode, type NodeHooks } from './cluster-node.ts';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
+import { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
 import { Invariants } from './invariants.ts';
 import { GOOD_LINK, Network, type LinkBehaviour, type Range } from './network.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { Snapshots } from './snapshots.ts';
 
 const TICK_US = TICK_MS * 1000;

@@ -1,6 +1,6 @@
 /** What stays connected after cuts: which nodes can lead, and which can make progress. */
 
-import { cutUnless, type CutLink } from '../../src/core/tools/simulator/network/partitions.ts';
+import { cutUnless, type CutLink } from '../../src/lab/simulator/network/partitions.ts';
 
 /** Everything but the links inside `core` is cut both ways. */
 export function allBut(pids: readonly number[], core: readonly number[]): readonly CutLink[] {

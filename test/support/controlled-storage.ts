@@ -12,14 +12,14 @@ import {
   formatBallot,
   ZERO_BALLOT,
   type Ballot,
-} from '../../src/core/logic/omnipaxos/model/ballot.ts';
+} from '../../src/core/log/omnipaxos/model/ballot.ts';
 import type { Configuration } from '../../src/core/base/membership.ts';
 import type {
   FlushOutcome,
   Storage,
   StorageBatch,
   StoredState,
-} from '../../src/core/logic/omnipaxos/model/storage-port.ts';
+} from '../../src/core/log/omnipaxos/model/storage-port.ts';
 
 /** One copy of the persistent state: the visible one, or the one on the disk. */
 export class LogState<T> {

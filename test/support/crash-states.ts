@@ -6,7 +6,7 @@
  * acknowledgements count once.
  */
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { crc32 } from '../../src/core/base/codec/checksum.ts';
 import { MemoryFileSystem } from './memory-file-system.ts';
 import type { DirectoryNode } from './memory-tree.ts';

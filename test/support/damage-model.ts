@@ -24,10 +24,10 @@ import {
   type Answer,
   type DamageAnswer,
   type DamagedNode,
-} from '../../src/core/io/founding/index.ts';
-import type { RosterNode } from '../../src/core/logic/kv/model/access.ts';
-import { admitByAddress } from '../../src/core/runtime/server/access/founding-admission.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+} from '../../src/features/hosts/founding/index.ts';
+import type { RosterNode } from '../../src/core/store/kv/model/access.ts';
+import { admitByAddress } from '../../src/features/hosts/access/founding-admission.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 
 export const DAY_MS = 86_400_000;
 

@@ -4,8 +4,8 @@
  * It is derived from the undamaged log and the rules (D21, D24), not from the recovery code.
  */
 
-import { inspectLog, type InspectedItem } from '../../src/core/io/storage/index.ts';
-import { SEGMENT_HEADER_BYTES } from '../../src/core/io/storage/format/segment-header.ts';
+import { inspectLog, type InspectedItem } from '../../src/core/log/storage/index.ts';
+import { SEGMENT_HEADER_BYTES } from '../../src/core/log/storage/format/segment-header.ts';
 import type { MemoryFileSystem } from './memory-file-system.ts';
 import { DATA_PATH, texts } from './storage-bench.ts';
 

@@ -2,12 +2,12 @@
  * A simulated disk with a plan in which nothing happens but what the test asks for.
  */
 
-import type { FileSystem } from '../../src/core/io/platform/ports/index.ts';
-import { SimulatedDisk } from '../../src/core/tools/simulator/disk/simulated-disk.ts';
-import type { DiskEvent } from '../../src/core/tools/simulator/disk/faults.ts';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
-import type { DiskPlan } from '../../src/core/tools/simulator/base/plan.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { FileSystem } from '../../src/core/base/platform/ports/index.ts';
+import { SimulatedDisk } from '../../src/lab/simulator/disk/simulated-disk.ts';
+import type { DiskEvent } from '../../src/lab/simulator/disk/faults.ts';
+import { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
+import type { DiskPlan } from '../../src/lab/simulator/base/plan.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 
 export const CALM_PLAN: DiskPlan = {
   writeLatencyUs: 100,

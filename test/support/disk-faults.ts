@@ -2,7 +2,7 @@
  * Calls to a disk in memory, and which of them fail.
  */
 
-import type { FileSystemError } from '../../src/core/io/platform/ports/index.ts';
+import type { FileSystemError } from '../../src/core/base/platform/ports/index.ts';
 
 export interface Call {
   /** Number of the call, from 0; reads count too. */

@@ -1,7 +1,7 @@
 /** The enrolment service of a member, on a state machine without a cluster. */
 
-import { denialError } from '../../src/core/logic/kv/model/denials.ts';
-import { EnrolmentService } from '../../src/core/runtime/server/access/enrolment-service.ts';
+import { denialError } from '../../src/core/store/kv/model/denials.ts';
+import { EnrolmentService } from '../../src/features/hosts/access/enrolment-service.ts';
 import { AccessLog } from './access-state.ts';
 
 export class EnrollingMember {

@@ -15,7 +15,7 @@ import {
   initCluster,
   type LocalCluster,
   type ClusterEnvironment,
-} from '../../src/core/management/cluster/index.ts';
+} from '../../src/core/cluster/index.ts';
 
 export type Behaviour = 'fail' | 'exit' | 'full' | 'ignoreTerm' | 'silent';
 

@@ -5,7 +5,7 @@ import {
   type KubernetesApi,
   type Pod,
   type UpdateResult,
-} from '../../src/core/tools/kubernetes/update-pods.ts';
+} from '../../src/features/hosts/kubernetes/update-pods.ts';
 
 export const TIMEOUT_MS = 60_000;
 const TERMINATING_MS = 2_000;

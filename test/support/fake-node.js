@@ -8,7 +8,7 @@
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { machine } from '../../src/core/io/platform/machine.ts';
+import { machine } from '../../src/core/base/platform/machine.ts';
 
 const directory = process.argv[process.argv.indexOf('--dir') + 1];
 const pid = Number(process.argv[process.argv.indexOf('--node') + 1]);

@@ -1,16 +1,16 @@
 /** For every condition, a cluster that has it. Each differs from a healthy cluster only by its cause. */
 
 import { recoverNodes } from '../../src/core/base/advice/index.ts';
-import type { NodeCondition } from '../../src/core/logic/wire/node-conditions.ts';
+import type { NodeCondition } from '../../src/core/store/wire/node-conditions.ts';
 import type {
   ArchiveStatus,
   GatewayReport,
   NodeStatus,
   StoreStatus,
-} from '../../src/core/logic/wire/node-status.ts';
-import { CUT } from '../../src/core/logic/wire/link-fault.ts';
-import type { FindingId } from '../../src/core/management/admin/findings/conditions.ts';
-import type { ClusterStatus, NodeView } from '../../src/core/management/admin/index.ts';
+} from '../../src/core/store/wire/node-status.ts';
+import { CUT } from '../../src/core/store/wire/link-fault.ts';
+import type { FindingId } from '../../src/features/monitor/findings/conditions.ts';
+import type { ClusterStatus, NodeView } from '../../src/core/admin/index.ts';
 import { labStatus, type Lab } from './lab-status.ts';
 
 export const DAY_MS = 86_400_000;

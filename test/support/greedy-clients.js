@@ -6,7 +6,7 @@
  * exit.
  */
 
-import { openHandle } from '../../src/core/runtime/client/index.ts';
+import { openHandle } from '../../src/core/client/index.ts';
 import { Handle } from '../../bench/omnikv/handle.ts';
 import { unixEndpoint } from '../../src/core/base/endpoint.ts';
 

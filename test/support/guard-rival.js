@@ -10,8 +10,8 @@ import { statSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { linuxDirectoryGuard } from '../../src/core/io/platform/linux/directory-guard.ts';
-import { NamedDirectoryGuard } from '../../src/core/io/platform/portable/directory-guard.ts';
+import { linuxDirectoryGuard } from '../../src/core/base/platform/linux/directory-guard.ts';
+import { NamedDirectoryGuard } from '../../src/core/base/platform/portable/directory-guard.ts';
 
 const [, , directory = '', adapter = '', mode = ''] = process.argv;
 const guard = adapter === 'named' ? new NamedDirectoryGuard() : linuxDirectoryGuard;

@@ -1,7 +1,7 @@
 /** Handles with one method per call, which keeps tests short. They also have `send`. */
 
-import * as clients from '../../src/core/runtime/client/index.ts';
-import * as clusters from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
+import * as clients from '../../src/core/client/index.ts';
+import * as clusters from '../../src/core/cluster/directory/connect-to-cluster.ts';
 import { Handle } from '../../bench/omnikv/handle.ts';
 
 export type Client = Handle;

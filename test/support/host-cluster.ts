@@ -3,10 +3,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 
-import {
-  planScenario,
-  type SCENARIOS,
-} from '../../src/core/management/admin/faults/scenario-plan.ts';
+import { planScenario, type SCENARIOS } from '../../src/lab/faults/scenario-plan.ts';
 import { outputOf, type CliResult } from './cli.ts';
 import { Hosts, type Host, type HostProcess } from './hosts.ts';
 import { sweep } from './sweep.ts';

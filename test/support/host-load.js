@@ -12,16 +12,13 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { startRecording } from '../../src/core/tools/checker/recording.ts';
-import { scanAll } from '../../src/core/runtime/client/index.ts';
-import { connectToCluster } from '../../src/core/management/cluster/directory/connect-to-cluster.ts';
-import {
-  chooseCluster,
-  locateCluster,
-} from '../../src/core/management/cluster/directory/find-cluster.ts';
+import { startRecording } from '../../src/lab/checker/recording.ts';
+import { scanAll } from '../../src/core/client/index.ts';
+import { connectToCluster } from '../../src/core/cluster/directory/connect-to-cluster.ts';
+import { chooseCluster, locateCluster } from '../../src/core/cluster/directory/find-cluster.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
-import { RecordedWorkload } from '../../src/core/tools/load/recorded-workload.ts';
-import { nodeRandom } from '../../src/core/io/platform/node/node-random.ts';
+import { RecordedWorkload } from '../../src/lab/load/recorded-workload.ts';
+import { nodeRandom } from '../../src/core/base/platform/node/node-random.ts';
 
 const CALLERS = 4;
 /** The pause of a caller between two requests. */

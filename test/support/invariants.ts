@@ -16,9 +16,9 @@ import {
   FIRST_N,
   formatBallot,
   type Ballot,
-} from '../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { Message } from '../../src/core/logic/omnipaxos/model/messages.ts';
-import type { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+} from '../../src/core/log/omnipaxos/model/ballot.ts';
+import type { Message } from '../../src/core/log/omnipaxos/model/messages.ts';
+import type { OmniPaxos } from '../../src/core/log/omnipaxos/omnipaxos.ts';
 import type { ControlledStorage, Disk } from './controlled-storage.ts';
 
 /** What the checks need to see of a node. */

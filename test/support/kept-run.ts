@@ -2,9 +2,9 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { PersistentStorage } from '../../src/core/io/storage/index.ts';
-import type { KeptPage } from '../../src/core/io/storage/kept/kept-reader.ts';
-import type { RecordedChange } from '../../src/core/logic/wire/kept-flushes.ts';
+import { PersistentStorage } from '../../src/core/log/storage/index.ts';
+import type { KeptPage } from '../../src/core/log/storage/kept/kept-reader.ts';
+import type { RecordedChange } from '../../src/core/store/wire/kept-flushes.ts';
 import type { MemoryFileSystem } from './memory-file-system.ts';
 import { entry, StorageBench, texts } from './storage-bench.ts';
 import { writeSnapshot } from './write-snapshot.ts';

@@ -3,28 +3,22 @@
  * faults were set. Which nodes hear each other follows from what is down, paused and cut.
  */
 
-import { findingsOf, type Finding } from '../../src/core/management/admin/findings/findings.ts';
-import { sentenceOn } from '../../src/core/management/admin/findings/status-json.ts';
-import type {
-  ClusterStatus,
-  NodeView,
-} from '../../src/core/management/admin/status/cluster-status.ts';
-import type { NodeState } from '../../src/core/management/admin/nodes/managed-cluster.ts';
-import {
-  overviewOf,
-  type ClusterOverview,
-} from '../../src/core/management/admin/status/cluster-overview.ts';
+import { findingsOf, type Finding } from '../../src/features/monitor/findings/findings.ts';
+import { sentenceOn } from '../../src/features/monitor/findings/status-json.ts';
+import type { ClusterStatus, NodeView } from '../../src/core/admin/status/cluster-status.ts';
+import type { NodeState } from '../../src/core/admin/nodes/managed-cluster.ts';
+import { overviewOf, type ClusterOverview } from '../../src/core/admin/status/cluster-overview.ts';
 import {
   CUT,
   NO_FAULT,
   type DirectedFault,
   type LinkFault,
-} from '../../src/core/logic/wire/link-fault.ts';
+} from '../../src/core/store/wire/link-fault.ts';
 import type {
   HeartbeatStatus,
   LinkStatus,
   NodeStatus,
-} from '../../src/core/logic/wire/node-status.ts';
+} from '../../src/core/store/wire/node-status.ts';
 
 export interface Lab {
   readonly nodes: number;

@@ -1,9 +1,9 @@
 /** A state with some of everything, in many chunks. */
 
-import { KvStateMachine } from '../../src/core/logic/kv/kv-state-machine.ts';
-import type { Value } from '../../src/core/logic/kv/model/value.ts';
-import type { Operation } from '../../src/core/logic/kv/operations/index.ts';
-import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.ts';
+import { KvStateMachine } from '../../src/core/store/kv/kv-state-machine.ts';
+import type { Value } from '../../src/core/store/kv/model/value.ts';
+import type { Operation } from '../../src/core/store/kv/operations/index.ts';
+import { SnapshotEncoder } from '../../src/core/store/wire/snapshot-codec.ts';
 
 export const HEAD = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };
 const KEY_COUNT = 9_001;

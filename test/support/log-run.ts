@@ -8,15 +8,15 @@
  */
 
 import { errorIdOf } from '../../src/core/base/errors.ts';
-import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
-import type { FlushOutcome } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
-import type { Scheduler } from '../../src/core/io/platform/ports/index.ts';
-import { snapshotFileName } from '../../src/core/io/storage/directory/data-directory.ts';
+import type { StorageOperation } from '../../src/core/log/omnipaxos/model/storage-port.ts';
+import type { FlushOutcome } from '../../src/core/log/omnipaxos/model/storage-port.ts';
+import type { Scheduler } from '../../src/core/base/platform/ports/index.ts';
+import { snapshotFileName } from '../../src/core/log/storage/directory/data-directory.ts';
 import {
   createDataDirectory,
   PersistentStorage,
   type SnapshotDone,
-} from '../../src/core/io/storage/index.ts';
+} from '../../src/core/log/storage/index.ts';
 import { MemoryFileSystem } from './memory-file-system.ts';
 import { CountingRandom, DATA_PATH, entry, StorageBench, texts } from './storage-bench.ts';
 import { snapshotChunks } from './write-snapshot.ts';

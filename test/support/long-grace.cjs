@@ -1,6 +1,6 @@
 /**
  * A preload that gives a node a minute to stop, for tests in which frozen children use up most of its
- * grace period. test/base/limits.test.ts checks that the waits fit the real one.
+ * grace period. test/core/base/limits.test.ts checks that the waits fit the real one.
  */
 
 const SHUTDOWN_GRACE_MS = 5_000;

@@ -5,7 +5,7 @@ import type {
   KeyRow,
   RedisRow,
   ValuePreview,
-} from '../../src/core/services/dashboard/key-listing.ts';
+} from '../../src/lab/dashboard/key-listing.ts';
 
 export const MARKUP = '<img src=x onerror="document.title=1">';
 

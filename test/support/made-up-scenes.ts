@@ -3,13 +3,13 @@
  * cannot drift from what nodes report.
  */
 
-import { Scenes } from '../../src/core/services/dashboard/scenes.ts';
+import { Scenes } from '../../src/lab/dashboard/scenes.ts';
 import type {
   ActionRecord,
   Scene,
   WriterOutcome,
   WriterStatus,
-} from '../../src/core/services/dashboard/scene.ts';
+} from '../../src/lab/dashboard/scene.ts';
 import { labPicture, labStatus, type Lab } from './lab-status.ts';
 
 /** A cluster state and how long it lasted. */

@@ -1,12 +1,12 @@
 /** A storage whose flush succeeds or fails when the test says so. */
 
-import { MemoryStorage } from '../../src/core/io/storage/memory-storage.ts';
+import { MemoryStorage } from '../../src/core/log/storage/memory-storage.ts';
 import type {
   FlushOutcome,
   Storage,
   StorageBatch,
   ReportedState,
-} from '../../src/core/logic/omnipaxos/model/storage-port.ts';
+} from '../../src/core/log/omnipaxos/model/storage-port.ts';
 
 export class ManualDisk implements Storage<Uint8Array> {
   readonly #inner = new MemoryStorage<Uint8Array>();

@@ -1,6 +1,6 @@
 /** A clock and scheduler under the test's control, which do nothing until they are told to. */
 
-import type { Clock, Scheduler, Timer } from '../../src/core/io/platform/ports/index.ts';
+import type { Clock, Scheduler, Timer } from '../../src/core/base/platform/ports/index.ts';
 
 interface Alarm {
   readonly atMs: number;

@@ -5,7 +5,11 @@
  * written before it was *called*. The test controls when writes and syncs complete.
  */
 
-import type { FileHandle, FileStatus, FileSystem } from '../../src/core/io/platform/ports/index.ts';
+import type {
+  FileHandle,
+  FileStatus,
+  FileSystem,
+} from '../../src/core/base/platform/ports/index.ts';
 import { fileSystemError, type Call } from './disk-faults.ts';
 import {
   applyChange,

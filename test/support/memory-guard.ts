@@ -1,7 +1,7 @@
 /** The data-directory guards of one test, which are exclusive among the users of this object. */
 
 import { OmnikvError } from '../../src/core/base/errors.ts';
-import type { DirectoryGuard, HeldGuard } from '../../src/core/io/platform/ports/index.ts';
+import type { DirectoryGuard, HeldGuard } from '../../src/core/base/platform/ports/index.ts';
 
 export class MemoryGuard implements DirectoryGuard {
   readonly #held = new Set<string>();

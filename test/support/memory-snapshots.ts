@@ -5,13 +5,13 @@
  * writer's calls.
  */
 
-import type { Scheduler } from '../../src/core/io/platform/ports/index.ts';
-import { missingSnapshot } from '../../src/core/io/storage/format/storage-errors.ts';
+import type { Scheduler } from '../../src/core/base/platform/ports/index.ts';
+import { missingSnapshot } from '../../src/core/log/storage/format/storage-errors.ts';
 import type {
   SnapshotReader,
   SnapshotStore,
   SnapshotWriter,
-} from '../../src/core/io/storage/snapshot/snapshot-store.ts';
+} from '../../src/core/log/storage/snapshot/snapshot-store.ts';
 
 export class MemorySnapshots implements SnapshotStore {
   readonly files = new Map<number, Uint8Array>();

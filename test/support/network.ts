@@ -5,10 +5,10 @@
  * is. A cut drops what is sent from then on; what is under way still arrives.
  */
 
-import type { Pid } from '../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { Message } from '../../src/core/logic/omnipaxos/model/messages.ts';
-import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
-import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { Pid } from '../../src/core/log/omnipaxos/model/ballot.ts';
+import type { Message } from '../../src/core/log/omnipaxos/model/messages.ts';
+import type { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
+import type { Prng } from '../../src/lab/simulator/base/prng.ts';
 
 export interface Range {
   readonly min: number;

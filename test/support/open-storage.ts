@@ -2,9 +2,9 @@
  * The real storage on any file system, in virtual time, for tests that never wait.
  */
 
-import type { FileSystem, Scheduler } from '../../src/core/io/platform/ports/index.ts';
-import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
-import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
+import type { FileSystem, Scheduler } from '../../src/core/base/platform/ports/index.ts';
+import type { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
+import { bytesCodec, PersistentStorage } from '../../src/core/log/storage/index.ts';
 
 export const IDENTITY = { clusterId: '00112233445566778899aabbccddeeff', pid: 1 };
 

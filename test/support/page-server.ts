@@ -7,9 +7,9 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/core/services/dashboard/guard.ts';
-import type { KeyPage } from '../../src/core/services/dashboard/key-listing.ts';
-import type { ActionRecord, Scene } from '../../src/core/services/dashboard/scene.ts';
+import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/lab/dashboard/guard.ts';
+import type { KeyPage } from '../../src/lab/dashboard/key-listing.ts';
+import type { ActionRecord, Scene } from '../../src/lab/dashboard/scene.ts';
 import { LISTING } from './made-up-keys.ts';
 import { actionOf } from './made-up-scenes.ts';
 

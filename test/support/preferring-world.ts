@@ -3,7 +3,7 @@
 import {
   DEFAULT_RETURN_TIMING,
   type ReturnTiming,
-} from '../../src/core/runtime/replica/requests/return-wait.ts';
+} from '../../src/core/node/replica/requests/return-wait.ts';
 import { put, ReplicaWorld } from './replica-world.ts';
 
 const TICK_MS = 10;

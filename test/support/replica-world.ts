@@ -3,20 +3,20 @@
  * clock, disks and links.
  */
 
-import type { DiskRoom } from '../../src/core/io/storage/directory/disk-reserve.ts';
-import { KvStateMachine } from '../../src/core/logic/kv/index.ts';
-import type { Operation } from '../../src/core/logic/kv/operations/index.ts';
+import type { DiskRoom } from '../../src/core/log/storage/directory/disk-reserve.ts';
+import { KvStateMachine } from '../../src/core/store/kv/index.ts';
+import type { Operation } from '../../src/core/store/kv/operations/index.ts';
 import { MAX_PEER_FRAME_BYTES } from '../../src/core/base/limits.ts';
-import type { Message } from '../../src/core/logic/omnipaxos/model/messages.ts';
-import { OmniPaxos } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
-import { silentLogger } from '../../src/core/io/platform/node/file-logger.ts';
-import { Replica } from '../../src/core/runtime/replica/replica.ts';
-import type { ReplySink } from '../../src/core/runtime/replica/requests/request.ts';
+import type { Message } from '../../src/core/log/omnipaxos/model/messages.ts';
+import { OmniPaxos } from '../../src/core/log/omnipaxos/omnipaxos.ts';
+import { silentLogger } from '../../src/core/base/platform/node/file-logger.ts';
+import { Replica } from '../../src/core/node/replica/replica.ts';
+import type { ReplySink } from '../../src/core/node/replica/requests/request.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../src/core/logic/wire/client-messages.ts';
-import { isReplicaRequest } from '../../src/core/logic/wire/client-request-codec.ts';
+} from '../../src/core/store/wire/client-messages.ts';
+import { isReplicaRequest } from '../../src/core/store/wire/client-request-codec.ts';
 import {
   commandStopSigns,
   decodePeerMessage,
@@ -26,12 +26,12 @@ import {
   FrameReader,
   isRelayFrameKind,
   type SideMessage,
-} from '../../src/core/logic/wire/index.ts';
-import { DEFAULT_DISTANCES } from '../../src/core/runtime/replica/snapshot/snapshotter.ts';
+} from '../../src/core/store/wire/index.ts';
+import { DEFAULT_DISTANCES } from '../../src/core/node/replica/snapshot/snapshotter.ts';
 import { ManualDisk } from './manual-disk.ts';
 import { ManualScheduler } from './manual-scheduler.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
-import type { ReplicaOptions } from '../../src/core/runtime/replica/replica-options.ts';
+import type { ReplicaOptions } from '../../src/core/node/replica/replica-options.ts';
 
 const TICK_MS = 10;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';

@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
 
-import { ClusterLayout } from '../../src/core/io/config/cluster-layout.ts';
-import { parseFailureFile, parseRunFile } from '../../src/core/io/config/run-file.ts';
-import type { FailureFile, RunFile } from '../../src/core/io/config/run-file.ts';
+import { ClusterLayout } from '../../src/core/config/cluster-layout.ts';
+import { parseFailureFile, parseRunFile } from '../../src/core/config/run-file.ts';
+import type { FailureFile, RunFile } from '../../src/core/config/run-file.ts';
 import { unixEndpoint } from '../../src/core/base/endpoint.ts';
-import { initCluster } from '../../src/core/management/cluster/index.ts';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
+import { initCluster } from '../../src/core/cluster/index.ts';
+import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { openHandle, type Client } from './handle.ts';
 import { PATIENT_MS } from './patient-timeout.ts';
 

@@ -6,9 +6,9 @@
  */
 
 import type { Configuration } from '../../src/core/base/membership.ts';
-import type { SnapshotInfo, SnapshotOffer } from '../../src/core/logic/omnipaxos/model/messages.ts';
-import type { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
-import type { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import type { SnapshotInfo, SnapshotOffer } from '../../src/core/log/omnipaxos/model/messages.ts';
+import type { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
+import type { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { crc32 } from '../../src/core/base/codec/checksum.ts';
 import type { ClusterNode } from './cluster-node.ts';
 

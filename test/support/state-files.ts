@@ -3,17 +3,17 @@
  */
 
 import { writeFileSync } from 'node:fs';
-import { KvStateMachine } from '../../src/core/logic/kv/kv-state-machine.ts';
-import type { Value } from '../../src/core/logic/kv/model/value.ts';
-import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
-import { machine } from '../../src/core/io/platform/machine.ts';
-import { nodeFileSystem } from '../../src/core/io/platform/node/node-file-system.ts';
-import { nodeRandom } from '../../src/core/io/platform/node/node-random.ts';
-import { nodeScheduler } from '../../src/core/io/platform/node/node-scheduler.ts';
-import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
-import { decodeCommand, encodeCommand } from '../../src/core/logic/kv/operations/command-codec.ts';
-import { SnapshotEncoder } from '../../src/core/logic/wire/snapshot-codec.ts';
-import { nonceOf } from '../logic/kv/arbitraries.ts';
+import { KvStateMachine } from '../../src/core/store/kv/kv-state-machine.ts';
+import type { Value } from '../../src/core/store/kv/model/value.ts';
+import type { StorageOperation } from '../../src/core/log/omnipaxos/model/storage-port.ts';
+import { machine } from '../../src/core/base/platform/machine.ts';
+import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
+import { nodeRandom } from '../../src/core/base/platform/node/node-random.ts';
+import { nodeScheduler } from '../../src/core/base/platform/node/node-scheduler.ts';
+import { bytesCodec, PersistentStorage } from '../../src/core/log/storage/index.ts';
+import { decodeCommand, encodeCommand } from '../../src/core/store/kv/operations/command-codec.ts';
+import { SnapshotEncoder } from '../../src/core/store/wire/snapshot-codec.ts';
+import { nonceOf } from '../core/store/kv/arbitraries.ts';
 import { writeSnapshot } from './write-snapshot.ts';
 
 export const CLUSTER_ID = '00112233445566778899aabbccddeeff';

@@ -5,17 +5,17 @@
  * passes unless the test asks for it. Heartbeats are kept apart from the other messages.
  */
 
-import { ZERO_BALLOT, type Ballot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
+import { ZERO_BALLOT, type Ballot } from '../../src/core/log/omnipaxos/model/ballot.ts';
 import type {
   Message,
   MessageBody,
   PromiseMessage,
-} from '../../src/core/logic/omnipaxos/model/messages.ts';
+} from '../../src/core/log/omnipaxos/model/messages.ts';
 import {
   OmniPaxos,
   type OmniPaxosOptions,
   type ProtocolEvent,
-} from '../../src/core/logic/omnipaxos/omnipaxos.ts';
+} from '../../src/core/log/omnipaxos/omnipaxos.ts';
 import { ControlledStorage, Disk } from './controlled-storage.ts';
 
 export type BodyKind = MessageBody<string>['kind'];

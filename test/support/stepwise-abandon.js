@@ -7,13 +7,13 @@
 
 import { once } from 'node:events';
 
-import { abandonMembers } from '../../src/core/management/admin/index.ts';
+import { abandonMembers } from '../../src/core/admin/index.ts';
 import {
   chooseCluster,
   locateCluster,
   NO_PROVISIONER,
   reach,
-} from '../../src/core/management/cluster/index.ts';
+} from '../../src/core/cluster/index.ts';
 
 const [wanted, ...named] = process.argv.slice(2);
 const cluster = reach(locateCluster(chooseCluster({})));

@@ -10,8 +10,8 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-import { completeRescue, findCluster, manage } from '../../src/core/management/cluster/index.ts';
-import { SurvivorRescue } from '../../src/core/tools/rescue/index.ts';
+import { completeRescue, findCluster, manage } from '../../src/core/cluster/index.ts';
+import { SurvivorRescue } from '../../src/features/backup/rescue/index.ts';
 
 const [wanted, given = '{}'] = process.argv.slice(2);
 const directory = process.cwd();

@@ -2,14 +2,14 @@
  * A persistent log on a disk in memory, with everything in the hands of the test.
  */
 
-import type { AsyncFiles } from '../../src/core/io/platform/ports/async-files.ts';
-import type { Random, Scheduler, SyncPace } from '../../src/core/io/platform/ports/index.ts';
-import { bytesCodec, PersistentStorage } from '../../src/core/io/storage/index.ts';
+import type { AsyncFiles } from '../../src/core/base/platform/ports/async-files.ts';
+import type { Random, Scheduler, SyncPace } from '../../src/core/base/platform/ports/index.ts';
+import { bytesCodec, PersistentStorage } from '../../src/core/log/storage/index.ts';
 import type {
   LogOptionFields,
   PersistentStorageOptions,
   StorageIdentity,
-} from '../../src/core/io/storage/index.ts';
+} from '../../src/core/log/storage/index.ts';
 import { MemoryFileSystem } from './memory-file-system.ts';
 import { MemoryGuard } from './memory-guard.ts';
 

@@ -4,11 +4,8 @@
  * The entries are kept by reference, so a position costs an array of references.
  */
 
-import type {
-  StorageBatch,
-  StoredState,
-} from '../../src/core/logic/omnipaxos/model/storage-port.ts';
-import { applyBatch, EMPTY_STATE } from '../../src/core/io/storage/format/stored-state.ts';
+import type { StorageBatch, StoredState } from '../../src/core/log/omnipaxos/model/storage-port.ts';
+import { applyBatch, EMPTY_STATE } from '../../src/core/log/storage/format/stored-state.ts';
 
 export interface LogState {
   readonly state: StoredState;

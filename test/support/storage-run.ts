@@ -7,16 +7,16 @@
  */
 
 import { OmnikvError } from '../../src/core/base/errors.ts';
-import type { Ballot } from '../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { StorageOperation } from '../../src/core/logic/omnipaxos/model/storage-port.ts';
-import type { FileSystem } from '../../src/core/io/platform/ports/index.ts';
-import { SimulatedDisk } from '../../src/core/tools/simulator/disk/simulated-disk.ts';
-import type { DiskEvent } from '../../src/core/tools/simulator/disk/faults.ts';
-import { EventQueue } from '../../src/core/tools/simulator/base/event-queue.ts';
-import type { DiskPlan } from '../../src/core/tools/simulator/base/plan.ts';
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
-import { createDataDirectory, type PersistentStorage } from '../../src/core/io/storage/index.ts';
-import { isDataAbsent } from '../../src/core/io/storage/directory/data-directory.ts';
+import type { Ballot } from '../../src/core/log/omnipaxos/model/ballot.ts';
+import type { StorageOperation } from '../../src/core/log/omnipaxos/model/storage-port.ts';
+import type { FileSystem } from '../../src/core/base/platform/ports/index.ts';
+import { SimulatedDisk } from '../../src/lab/simulator/disk/simulated-disk.ts';
+import type { DiskEvent } from '../../src/lab/simulator/disk/faults.ts';
+import { EventQueue } from '../../src/lab/simulator/base/event-queue.ts';
+import type { DiskPlan } from '../../src/lab/simulator/base/plan.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
+import { createDataDirectory, type PersistentStorage } from '../../src/core/log/storage/index.ts';
+import { isDataAbsent } from '../../src/core/log/storage/directory/data-directory.ts';
 import { beforeEveryCall } from './broken-file-systems.ts';
 import { drawDiskPlan } from './disk-bench.ts';
 import { IDENTITY, openStorage } from './open-storage.ts';

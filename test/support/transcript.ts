@@ -5,9 +5,9 @@
  * heartbeats are shown only on request.
  */
 
-import type { Message, MessageBody } from '../../src/core/logic/omnipaxos/model/messages.ts';
-import type { ProtocolEvent } from '../../src/core/logic/omnipaxos/omnipaxos.ts';
-import { describeMessage } from '../../src/core/tools/simulator/base/describe-message.ts';
+import type { Message, MessageBody } from '../../src/core/log/omnipaxos/model/messages.ts';
+import type { ProtocolEvent } from '../../src/core/log/omnipaxos/omnipaxos.ts';
+import { describeMessage } from '../../src/lab/simulator/base/describe-message.ts';
 import type { Cluster } from './cluster.ts';
 
 /** An event has no receivers, and may belong to several nodes. */

@@ -1,6 +1,6 @@
 /** A snapshot file with meaningless chunks, which a log can name. */
 
-import type { SnapshotStore } from '../../src/core/io/storage/index.ts';
+import type { SnapshotStore } from '../../src/core/log/storage/index.ts';
 
 /** Chunks that differ in size, bytes and number for each snapshot. */
 export function snapshotChunks(snapshotIdx: number, count = 2): Uint8Array[] {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { HISTORY_HEADER } from '../../src/core/tools/checker/index.ts';
+import { HISTORY_HEADER } from '../../src/lab/checker/index.ts';
 import { envelopeOf, runCli, type CliResult } from '../support/cli.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-check-'));

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 
-import { systemKind } from '../../src/core/io/platform/system.ts';
+import { systemKind } from '../../src/core/base/platform/system.ts';
 import { ServerCluster } from '../support/server-process.ts';
 
 const canTrace = spawnSync('strace', ['-f', '-o', '/dev/null', 'true']).status === 0;

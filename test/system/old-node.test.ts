@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../src/core/base/errors.ts';
 import { packagePath } from '../../src/core/base/package-path.ts';
-import { OLDEST_NODE } from '../../src/core/io/platform/node/node-version.ts';
+import { OLDEST_NODE } from '../../src/core/base/platform/node/node-version.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 const CODE = 'OMNIKV_UNSUPPORTED_PLATFORM';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { connect } from '../../src/core/entry-points/api/index.ts';
-import { readProcessStat } from '../../src/core/io/platform/linux/processes.ts';
+import { connect } from '../../src/core/api/index.ts';
+import { readProcessStat } from '../../src/core/base/platform/linux/processes.ts';
 import { DamagedHosts, HOSTS } from '../support/damaged-hosts.ts';
 import type { RunProcess } from '../support/run-process.ts';
 import { until } from '../support/until.ts';

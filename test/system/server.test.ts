@@ -14,8 +14,8 @@ import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
-import type { Value } from '../../src/core/logic/kv/model/value.ts';
-import { systemKind } from '../../src/core/io/platform/system.ts';
+import type { Value } from '../../src/core/store/kv/model/value.ts';
+import { systemKind } from '../../src/core/base/platform/system.ts';
 import { ServerCluster } from '../support/server-process.ts';
 
 let directory = '';

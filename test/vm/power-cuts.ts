@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 
-import { Prng } from '../../src/core/tools/simulator/base/prng.ts';
+import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import type { Deployment } from './deployment.ts';
 import type { Ledger } from './ledger.ts';
 

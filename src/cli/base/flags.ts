@@ -2,7 +2,7 @@
 
 import { boolean, custom, integer, string } from '@oclif/core/flags';
 import { omnikv } from '../../core/base/advice/index.ts';
-import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.ts';
+import { REDIS_DATABASES } from '../../core/store/kv/model/format-constants.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,

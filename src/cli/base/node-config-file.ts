@@ -1,11 +1,11 @@
 /** Reads a node's configuration. The import is lazy because it loads the TOML parser and zod. */
 
-import type { Cluster } from '../../core/management/cluster/index.ts';
-import type { NodeConfig } from '../../core/io/config/node-config.ts';
+import type { Cluster } from '../../core/cluster/index.ts';
+import type { NodeConfig } from '../../core/config/node-config.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 
 export async function readNodeConfig(cluster: Cluster, pid: number): Promise<NodeConfig> {
-  const { loadNodeConfig } = await import('../../core/io/config/node-config.ts');
+  const { loadNodeConfig } = await import('../../core/config/node-config.ts');
   return loadNodeConfig({ fileSystem: cluster.fileSystem, layout: cluster.layout, pid });
 }
 

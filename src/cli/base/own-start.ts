@@ -12,10 +12,10 @@ import {
   flagsFor,
   MALLOC_ENVIRONMENT,
   type Program,
-} from '../../core/io/platform/memory/start-flags.ts';
-import { otherRuntime } from '../../core/io/platform/node/other-runtime.ts';
-import { workingDirectory } from '../../core/io/platform/surroundings.ts';
-import { systemKind } from '../../core/io/platform/system.ts';
+} from '../../core/base/platform/memory/start-flags.ts';
+import { otherRuntime } from '../../core/base/platform/node/other-runtime.ts';
+import { workingDirectory } from '../../core/base/platform/surroundings.ts';
+import { systemKind } from '../../core/base/platform/system.ts';
 
 /** Tells the new program why the node has stopped, which a file on a full disk could not. */
 const DAMAGE_VARIABLE = 'OMNIKV_INTERNAL_DAMAGE';

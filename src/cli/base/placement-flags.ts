@@ -9,7 +9,7 @@ import {
   zoneOfEnvironment,
   type Placement,
   type PlacementFlags,
-} from '../../core/io/config/placement.ts';
+} from '../../core/config/placement.ts';
 
 interface ParsedFlags {
   readonly zone: string | undefined;

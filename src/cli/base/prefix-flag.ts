@@ -1,8 +1,8 @@
 /** The flag `--prefix` of the commands that create a credential or a Redis user. */
 
 import { string } from '@oclif/core/flags';
-import { limitedTo, type PrefixLimit } from '../../core/logic/kv/model/access.ts';
-import { withoutOverlaps } from '../../core/logic/kv/model/prefixes.ts';
+import { limitedTo, type PrefixLimit } from '../../core/store/kv/model/access.ts';
+import { withoutOverlaps } from '../../core/store/kv/model/prefixes.ts';
 import type { Output } from '../terminal/output.ts';
 import { usageError } from './to-omnikv-error.ts';
 

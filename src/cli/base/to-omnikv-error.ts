@@ -21,7 +21,7 @@ import { meantCommand } from './extra-words.ts';
 import { OTHER_FLAGS } from './other-words.ts';
 import { printable } from '../../core/base/text.ts';
 import { quoteForMessage } from '../terminal/output.ts';
-import { withOwnerAdvice } from '../../core/io/platform/node/ownership.ts';
+import { withOwnerAdvice } from '../../core/base/platform/node/ownership.ts';
 
 /** Describes the command whose arguments were invalid. */
 export interface CommandFacts {

@@ -21,16 +21,16 @@ import {
   type Cluster,
   type ClusterLocation,
   type RemoteCluster,
-} from '../../core/management/cluster/index.ts';
+} from '../../core/cluster/index.ts';
 import {
   describeFailures,
   findDeadNodes,
   whoRuns,
   withFailureRemedies,
-} from '../../core/management/admin/index.ts';
+} from '../../core/admin/index.ts';
 import { adviceOf, OmnikvError, type ErrorId } from '../../core/base/errors.ts';
 import { AnsweredError } from '../terminal/answered-error.ts';
-import { describeTooFew } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
+import { describeTooFew } from '../../core/admin/diagnosis/describe-diagnosis.ts';
 
 const UNAVAILABLE: readonly ErrorId[] = [
   'OMNIKV_NO_QUORUM',
@@ -97,7 +97,7 @@ export async function withHostAdvice(cluster: ClusterLocation, thrown: Error): P
 
 /** The flags that give a new node the addresses and the zone in the file of this host's node. */
 async function joinFlagsOf({ fileSystem, layout, pids }: Cluster): Promise<readonly string[]> {
-  const { loadNodeConfig } = await import('../../core/io/config/node-config.ts');
+  const { loadNodeConfig } = await import('../../core/config/node-config.ts');
   const { network, zone } =
     ifReadable(() => loadNodeConfig({ fileSystem, layout, pid: pids[0]! })) ?? {};
   if (network === undefined) return ['--listen', 'HOST'];

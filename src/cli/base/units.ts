@@ -5,7 +5,7 @@
 
 import { OmnikvError } from '../../core/base/errors.ts';
 import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../core/base/text/quantities.ts';
-import { MAX_TTL_MS } from '../../core/logic/kv/model/format-constants.ts';
+import { MAX_TTL_MS } from '../../core/store/kv/model/format-constants.ts';
 import { quoteForMessage } from '../terminal/output.ts';
 
 /** The exact form of a positive whole number, in the largest unit that divides it. */

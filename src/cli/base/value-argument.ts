@@ -6,8 +6,8 @@
  * malformed or too large is rejected here, before anything is sent (R5).
  */
 
-import { MAX_U64, checkValue, parseU64 } from '../../core/runtime/client/index.ts';
-import type { Value } from '../../core/runtime/client/index.ts';
+import { MAX_U64, checkValue, parseU64 } from '../../core/client/index.ts';
+import type { Value } from '../../core/client/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { MAX_PID } from '../../core/base/limits.ts';
 import { quoteForMessage } from '../terminal/output.ts';

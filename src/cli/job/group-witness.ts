@@ -9,7 +9,7 @@
 
 import type { Readable, Writable } from 'node:stream';
 
-import { spawn, type ChildProcessByStdio } from '../../core/io/platform/node/without-execa.ts';
+import { spawn, type ChildProcessByStdio } from '../../core/base/platform/node/without-execa.ts';
 
 const SCRIPT = 'trap exit INT QUIT; while read -r line; do echo; done';
 

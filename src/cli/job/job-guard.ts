@@ -9,8 +9,8 @@
 
 import { once } from 'node:events';
 
-import { spawn } from '../../core/io/platform/node/without-execa.ts';
-import { deferredProgram, EXEC_PROGRAM } from '../../core/io/platform/programs/own-programs.ts';
+import { spawn } from '../../core/base/platform/node/without-execa.ts';
+import { deferredProgram, EXEC_PROGRAM } from '../../core/base/platform/programs/own-programs.ts';
 import type { Job } from './job-processes.ts';
 
 /** The paths are variables, so that `pkill -f omnikv` does not match the shell. */

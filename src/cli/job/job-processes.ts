@@ -14,8 +14,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { machine } from '../../core/io/platform/machine.ts';
-import type { ListedProcess } from '../../core/io/platform/ports/processes.ts';
+import { machine } from '../../core/base/platform/machine.ts';
+import type { ListedProcess } from '../../core/base/platform/ports/processes.ts';
 
 /** Lists the tokens of the jobs that a process belongs to. There are several if locks are nested. */
 export const JOBS_VARIABLE = 'OMNIKV_LOCK_JOBS';

@@ -11,10 +11,10 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 
-import { spawn, type ChildProcess } from '../../core/io/platform/node/without-execa.ts';
-import { Alarm } from '../../core/runtime/client/coordination/alarm.ts';
-import { realPorts } from '../../core/runtime/client/real-ports.ts';
-import { machine } from '../../core/io/platform/machine.ts';
+import { spawn, type ChildProcess } from '../../core/base/platform/node/without-execa.ts';
+import { Alarm } from '../../core/client/coordination/alarm.ts';
+import { realPorts } from '../../core/client/real-ports.ts';
+import { machine } from '../../core/base/platform/machine.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { systemError } from '../../core/base/system-error.ts';
 import { quoteForMessage } from '../terminal/output.ts';

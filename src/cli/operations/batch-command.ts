@@ -9,24 +9,24 @@
 
 import { advice, omnikv } from '../../core/base/advice/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
-import { readFromStart, rejectOtherKind, type Input } from '../../core/tools/files/index.ts';
+import { readFromStart, rejectOtherKind, type Input } from '../../core/files/index.ts';
 import {
   cutExportError,
   describeShortfall,
   type Shortfall,
-} from '../../core/tools/formats/export-fields.ts';
+} from '../../features/transfer/formats/export-fields.ts';
 import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.ts';
 import { countFlag, longTimeoutFlag } from '../base/flags.ts';
 import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.ts';
 import { BatchRun, type BatchLine } from './batch-run.ts';
-import { ExportedPuts } from './exported-puts.ts';
+import { ExportedPuts } from '../../features/transfer/cli/exported-puts.ts';
 import { MAX_LINE_BYTES, readLines } from './line-reader.ts';
-import type { Client } from '../../core/runtime/client/index.ts';
+import type { Client } from '../../core/client/index.ts';
 import type { KeyOperation } from '../verbs/index.ts';
 import { runOperation, type Outcome } from './operation-outcome.ts';
-import { ScanCheck } from './skipped-keys.ts';
+import { ScanCheck } from '../../features/transfer/cli/skipped-keys.ts';
 import { StoreCommand, type StoreFlags } from './store-command.ts';
-import { ExportedLines, openUncutExport } from './whole-export.ts';
+import { ExportedLines, openUncutExport } from '../../features/transfer/cli/whole-export.ts';
 
 export interface BatchFlags extends StoreFlags {
   readonly concurrency: number;

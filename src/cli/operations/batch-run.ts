@@ -10,7 +10,7 @@
  */
 
 import { EXIT, OmnikvError } from '../../core/base/errors.ts';
-import { valueSizeBytes } from '../../core/logic/kv/model/value.ts';
+import { valueSizeBytes } from '../../core/store/kv/model/value.ts';
 import { MAX_VALUE_BYTES } from '../../core/base/limits.ts';
 import type { ParsedOperation } from '../verbs/operation-line.ts';
 import { outcomeToJson } from './operation-outcome.ts';

@@ -6,15 +6,9 @@
  */
 
 import { advice, omnikv } from '../../core/base/advice/index.ts';
-import {
-  checkKey,
-  expectReply,
-  scanAll,
-  scanPages,
-  type Client,
-} from '../../core/runtime/client/index.ts';
+import { checkKey, expectReply, scanAll, scanPages, type Client } from '../../core/client/index.ts';
 import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.ts';
-import { nativeKeyOf } from '../../core/logic/kv/redis/native-keys.ts';
+import { nativeKeyOf } from '../../core/store/kv/redis/native-keys.ts';
 import {
   clusterExchange,
   DatabaseReader,
@@ -24,7 +18,7 @@ import {
   runWrites,
   scanKeys,
   unitOf,
-} from '../../core/tools/redis-transfer/index.ts';
+} from '../../features/redis/key-readers/index.ts';
 import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/base/errors.ts';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/base/limits.ts';
 import { readLines, type ReadLinesOptions } from './line-reader.ts';

@@ -10,7 +10,7 @@ import { closeSync, openSync, writeSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 
 import { hasCode } from '../../core/base/errors.ts';
-import { isStandardOutput } from '../../core/tools/files/index.ts';
+import { isStandardOutput } from '../../core/files/index.ts';
 
 const BUFFER_LENGTH = 64 * 1024;
 const STANDARD_OUTPUT = 1;

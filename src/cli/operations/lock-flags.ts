@@ -2,13 +2,13 @@
 
 import { string } from '@oclif/core/flags';
 import { omnikv } from '../../core/base/advice/index.ts';
-import type { Client } from '../../core/runtime/client/index.ts';
-import { MIN_LOCK_TTL_MS } from '../../core/runtime/client/kv/call-check.ts';
-import { KvHandle } from '../../core/runtime/client/kv/kv-handle.ts';
-import type { Lock } from '../../core/runtime/client/kv/kv.ts';
-import { DEFAULT_LOCK_TTL_MS } from '../../core/runtime/client/kv/locks.ts';
+import type { Client } from '../../core/client/index.ts';
+import { MIN_LOCK_TTL_MS } from '../../core/client/kv/call-check.ts';
+import { KvHandle } from '../../core/client/kv/kv-handle.ts';
+import type { Lock } from '../../core/client/kv/kv.ts';
+import { DEFAULT_LOCK_TTL_MS } from '../../core/client/kv/locks.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
-import { MAX_TICKETS } from '../../core/logic/kv/model/format-constants.ts';
+import { MAX_TICKETS } from '../../core/store/kv/model/format-constants.ts';
 import { byDefault, countFlag, durationFlag } from '../base/flags.ts';
 import { parseDuration } from '../base/units.ts';
 

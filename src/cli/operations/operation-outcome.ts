@@ -9,7 +9,7 @@
  */
 
 import { omnikv } from '../../core/base/advice/index.ts';
-import type { Client } from '../../core/runtime/client/index.ts';
+import type { Client } from '../../core/client/index.ts';
 import { OmnikvError, UnknownOutcomeError } from '../../core/base/errors.ts';
 import { AnsweredError } from '../terminal/answered-error.ts';
 import type { JsonObject, Output } from '../terminal/output.ts';

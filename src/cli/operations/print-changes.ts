@@ -1,18 +1,15 @@
 /** Runs a watch and prints its events. */
 
 import { omnikv } from '../../core/base/advice/index.ts';
-import { checkQuery } from '../../core/runtime/client/callback-client.ts';
-import { Alarm } from '../../core/runtime/client/coordination/alarm.ts';
-import type {
-  WatchEvent,
-  WatchRequest,
-} from '../../core/runtime/client/coordination/watch-stream.ts';
-import { Watches } from '../../core/runtime/client/coordination/watches.ts';
-import type { Client } from '../../core/runtime/client/index.ts';
-import { realPorts } from '../../core/runtime/client/real-ports.ts';
+import { checkQuery } from '../../core/client/callback-client.ts';
+import { Alarm } from '../../core/client/coordination/alarm.ts';
+import type { WatchEvent, WatchRequest } from '../../core/client/coordination/watch-stream.ts';
+import { Watches } from '../../core/client/coordination/watches.ts';
+import type { Client } from '../../core/client/index.ts';
+import { realPorts } from '../../core/client/real-ports.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
-import type { KeySelector } from '../../core/logic/kv/model/change.ts';
-import { refuse } from '../../core/logic/kv/model/validate.ts';
+import type { KeySelector } from '../../core/store/kv/model/change.ts';
+import { refuse } from '../../core/store/kv/model/validate.ts';
 import { toJson, type Output } from '../terminal/output.ts';
 import { changeToJson, changeToLine } from '../views/render-changes.ts';
 

@@ -2,7 +2,7 @@
 
 import { OmnikvError } from '../../core/base/errors.ts';
 import { textOfFile } from '../../core/base/text/decode.ts';
-import { openRawInput, readError } from '../../core/tools/files/index.ts';
+import { openRawInput, readError } from '../../core/files/index.ts';
 import { MAX_VALUE_BYTES } from '../../core/base/limits.ts';
 
 /** `-` is standard input. A gzip file is a value like any other, and is not decompressed. */

@@ -9,8 +9,8 @@ import { appendFileSync, chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 import { reasonOf } from '../../core/base/errors.ts';
-import { nodeFileSystem } from '../../core/io/platform/node/node-file-system.ts';
-import { replaceFile, temporaryOf } from '../../core/io/platform/replace-file.ts';
+import { nodeFileSystem } from '../../core/base/platform/node/node-file-system.ts';
+import { replaceFile, temporaryOf } from '../../core/base/platform/replace-file.ts';
 
 export const MAX_HISTORY_LINES = 1_000;
 const PRIVATE = 0o600;

@@ -7,14 +7,14 @@
  */
 
 import { joinAdvice, partsOf, type Action } from '../../core/base/advice/index.ts';
-import { scanAll, type Client } from '../../core/runtime/client/index.ts';
+import { scanAll, type Client } from '../../core/client/index.ts';
 import { adviceOf, EXIT, OmnikvError } from '../../core/base/errors.ts';
 import { parseOperation, splitOperations } from '../verbs/operation-line.ts';
 import { quoteWord, type Statement } from '../syntax/line-syntax.ts';
 import { outcomeToJson, runOperation } from './operation-outcome.ts';
 import type { Outcome } from './operation-outcome.ts';
 import { OutcomeTally } from './outcome-tally.ts';
-import { ScanCheck } from './skipped-keys.ts';
+import { ScanCheck } from '../../features/transfer/cli/skipped-keys.ts';
 import type { Output } from '../terminal/output.ts';
 import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.ts';
 import { usageOf } from '../syntax/verb.ts';

@@ -8,9 +8,9 @@
  */
 
 import { again, type Advice } from '../../core/base/advice/index.ts';
-import type { Client } from '../../core/runtime/client/index.ts';
-import { persistentClient } from '../../core/runtime/client/persistent-client.ts';
-import { connectToCluster, type ClusterLocation } from '../../core/management/cluster/index.ts';
+import type { Client } from '../../core/client/index.ts';
+import { persistentClient } from '../../core/client/persistent-client.ts';
+import { connectToCluster, type ClusterLocation } from '../../core/cluster/index.ts';
 import { adviceOf, EXIT, OmnikvError, UnknownOutcomeError } from '../../core/base/errors.ts';
 import { AnsweredError } from '../terminal/answered-error.ts';
 import { hasTimeout } from '../base/arguments.ts';

@@ -6,7 +6,7 @@
 import { string } from '@oclif/core/args';
 import { boolean, custom } from '@oclif/core/flags';
 import type { Arg, Flag, Input, ParserOutput } from '@oclif/core/interfaces';
-import type { Value } from '../../core/runtime/client/index.ts';
+import type { Value } from '../../core/client/index.ts';
 import type { DirectoryFlags } from '../base/cluster-command.ts';
 import { timeoutFlag } from '../base/flags.ts';
 import { argument, toFlag, WORD_READERS, type Field } from '../syntax/fields.ts';

@@ -4,7 +4,7 @@
  */
 
 import { advice, omnikv } from '../../core/base/advice/index.ts';
-import { checkKey, type Value } from '../../core/runtime/client/index.ts';
+import { checkKey, type Value } from '../../core/client/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import {
   checked,

@@ -3,7 +3,7 @@
  * it is an operation that users can type.
  */
 
-import type { Value } from '../../core/runtime/client/index.ts';
+import type { Value } from '../../core/client/index.ts';
 import { formatSize, formatTtl } from '../base/units.ts';
 import { toJson } from '../terminal/output.ts';
 import { isValue, valueToJson } from '../terminal/render-value.ts';

@@ -8,7 +8,7 @@
 
 import type { Advice } from '../../core/base/advice/index.ts';
 import { jsonPositionIn } from '../../core/base/error-texts.ts';
-import type { Value } from '../../core/runtime/client/index.ts';
+import type { Value } from '../../core/client/index.ts';
 import { nearest } from '../../core/base/text.ts';
 import { parseSize, parseTtl } from '../base/units.ts';
 import { checked, numberArgument, parsePid } from '../base/value-argument.ts';

@@ -11,8 +11,8 @@ import type {
   Operation,
   Value,
   VersionedValue,
-} from '../../core/runtime/client/index.ts';
-import { keysOf as keysOfWrite } from '../../core/logic/kv/operations/index.ts';
+} from '../../core/client/index.ts';
+import { keysOf as keysOfWrite } from '../../core/store/kv/operations/index.ts';
 import type { JsonObject, Output } from '../terminal/output.ts';
 import { versionedToJson, writeValue } from '../terminal/render-value.ts';
 import {

@@ -17,7 +17,7 @@ import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { EXIT, OmnikvError } from '../../core/base/errors.ts';
-import { writeFullySync } from '../../core/io/platform/node/write-fully.ts';
+import { writeFullySync } from '../../core/base/platform/node/write-fully.ts';
 import { Output } from './output.ts';
 
 export type Effect = 'reads' | 'changes';

@@ -6,7 +6,7 @@
  * base64.
  */
 
-import type { VersionedValue, Value } from '../../core/logic/kv/model/value.ts';
+import type { VersionedValue, Value } from '../../core/store/kv/model/value.ts';
 import { escapeControls, printable } from '../../core/base/text.ts';
 import type { JsonObject, Output } from './output.ts';
 

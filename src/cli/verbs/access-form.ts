@@ -3,7 +3,7 @@
  * and node addresses. Users cannot type one as a line.
  */
 
-import type { Access, AccessChange } from '../../core/logic/kv/operations/access.ts';
+import type { Access, AccessChange } from '../../core/store/kv/operations/access.ts';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.ts';
 
 export const ACCESS: PrintedForm<WriteRequest & { readonly operation: Access }> = {

@@ -1,9 +1,9 @@
 import { omnikv } from '../../core/base/advice/index.ts';
-import type { Client, VersionedValue } from '../../core/runtime/client/index.ts';
+import type { Client, VersionedValue } from '../../core/client/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { formatDuration } from '../../core/base/text.ts';
-import { checkKey } from '../../core/logic/kv/model/validate.ts';
-import type { ValueWithTtl } from '../../core/logic/wire/client-messages.ts';
+import { checkKey } from '../../core/store/kv/model/validate.ts';
+import type { ValueWithTtl } from '../../core/store/wire/client-messages.ts';
 import { renderTable } from '../terminal/output.ts';
 import { valueToLine, versionedToJson } from '../terminal/render-value.ts';
 import {

@@ -1,7 +1,7 @@
 /** The table of all verbs: the operations that users can type, such as `put` and `scan`. */
 
 import { assert } from '../../core/base/assert.ts';
-import type { Operation } from '../../core/logic/kv/operations/index.ts';
+import type { Operation } from '../../core/store/kv/operations/index.ts';
 import { ACCESS } from './access-form.ts';
 import { EXPIRE } from './expire.ts';
 import { formatRequest } from '../syntax/format-request.ts';

@@ -2,7 +2,7 @@
  * How `omnikv entries` prints the operations on locks. Only `omnikv lock` and clients send them.
  */
 
-import type { Acquire, Release, Renew } from '../../core/logic/kv/operations/locks.ts';
+import type { Acquire, Release, Renew } from '../../core/store/kv/operations/locks.ts';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.ts';
 
 type RequestOf<O> = WriteRequest & { readonly operation: O };

@@ -3,8 +3,8 @@
  * with `defineMachine`, and of the Redis gateway. Users cannot type them.
  */
 
-import type { Apply, Enroll } from '../../core/logic/kv/operations/machine.ts';
-import type { RedisBatch } from '../../core/logic/kv/operations/redis.ts';
+import type { Apply, Enroll } from '../../core/store/kv/operations/machine.ts';
+import type { RedisBatch } from '../../core/store/kv/operations/redis.ts';
 import type { PrintedForm, WriteRequest } from '../syntax/verb.ts';
 
 export const APPLY: PrintedForm<WriteRequest & { readonly operation: Apply }> = {

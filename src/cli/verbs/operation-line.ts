@@ -5,8 +5,8 @@
 
 import { advice, omnikv, type Advice } from '../../core/base/advice/index.ts';
 import { adviceOf, type OmnikvError } from '../../core/base/errors.ts';
-import { splitExportFields } from '../../core/tools/formats/export-fields.ts';
-import { FormatError } from '../../core/tools/formats/record.ts';
+import { splitExportFields } from '../../features/transfer/formats/export-fields.ts';
+import { FormatError } from '../../features/transfer/formats/record.ts';
 import { LineError } from '../syntax/line-error.ts';
 import { columnOf, splitLine } from '../syntax/line-syntax.ts';
 import type { Statement } from '../syntax/line-syntax.ts';

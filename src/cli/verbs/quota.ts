@@ -1,20 +1,20 @@
 import { joinAdvice, omnikv } from '../../core/base/advice/index.ts';
-import { quotaProblem } from '../../core/management/admin/findings/readings/resources.ts';
-import { READ_INDEX } from '../../core/runtime/client/coordination/read-index.ts';
+import { quotaProblem } from '../../features/monitor/findings/readings/resources.ts';
+import { READ_INDEX } from '../../core/client/coordination/read-index.ts';
 import {
   describeEviction,
   describeUsage,
   type Usage,
-} from '../../core/management/admin/status/store-usage.ts';
-import type { Client, NodeStatus } from '../../core/runtime/client/index.ts';
+} from '../../core/admin/status/store-usage.ts';
+import type { Client, NodeStatus } from '../../core/client/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import {
   EVICTION_POLICIES,
   isEvictionPolicy,
   type PolicyChange,
-} from '../../core/logic/kv/model/eviction.ts';
-import { REDIS_DATABASES } from '../../core/logic/kv/model/format-constants.ts';
-import type { SetQuota } from '../../core/logic/kv/operations/set-quota.ts';
+} from '../../core/store/kv/model/eviction.ts';
+import { REDIS_DATABASES } from '../../core/store/kv/model/format-constants.ts';
+import type { SetQuota } from '../../core/store/kv/operations/set-quota.ts';
 import { defineVerb, type Answer, type UsageRequest, type WriteRequest } from '../syntax/verb.ts';
 import { foreignReplyError } from './write-errors.ts';
 import { REQUEST_FLAGS, sendWrite } from './write-verb.ts';

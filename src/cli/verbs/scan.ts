@@ -1,4 +1,4 @@
-import { scanPages, type ScanItem } from '../../core/runtime/client/index.ts';
+import { scanPages, type ScanItem } from '../../core/client/index.ts';
 import { itemToJson, scanLine } from '../terminal/render-value.ts';
 import { defineVerb, READ_FLAGS, type Answer, type ScanRequest } from '../syntax/verb.ts';
 

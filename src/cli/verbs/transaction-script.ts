@@ -8,7 +8,7 @@ import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
 import {
   MAX_TRANSACTION_CHECKS,
   MAX_TRANSACTION_KEYS,
-} from '../../core/logic/kv/model/format-constants.ts';
+} from '../../core/store/kv/model/format-constants.ts';
 import {
   checkOperation,
   type Check,
@@ -16,9 +16,9 @@ import {
   type BasicStatement,
   type Statement,
   type Transaction,
-} from '../../core/logic/kv/operations/index.ts';
-import type { Guard } from '../../core/logic/kv/old-logs/guard.ts';
-import type { Read } from '../../core/logic/kv/operations/statements.ts';
+} from '../../core/store/kv/operations/index.ts';
+import type { Guard } from '../../core/store/kv/old-logs/guard.ts';
+import type { Read } from '../../core/store/kv/operations/statements.ts';
 import { quoteForMessage } from '../terminal/output.ts';
 import { valueToLine } from '../terminal/render-value.ts';
 import { EXPIRE } from './expire.ts';

@@ -1,15 +1,15 @@
 /** The operation `transaction` as users type it, and how its replies are shown. */
 
-import type { Client, OperationReply, VersionedValue } from '../../core/runtime/client/index.ts';
+import type { Client, OperationReply, VersionedValue } from '../../core/client/index.ts';
 import { adviceOf, OmnikvError } from '../../core/base/errors.ts';
-import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/logic/kv/model/format-constants.ts';
+import { MAX_TRANSACTION_REPLY_BYTES } from '../../core/store/kv/model/format-constants.ts';
 import {
   keysOf,
   type Check,
   type ReplyTo,
   type BasicStatement,
   type Transaction,
-} from '../../core/logic/kv/operations/index.ts';
+} from '../../core/store/kv/operations/index.ts';
 import { formatBytes } from '../../core/base/text.ts';
 import { AnsweredError } from '../terminal/answered-error.ts';
 import { valueToLine, versionedToJson } from '../terminal/render-value.ts';

@@ -1,14 +1,9 @@
 /** The errors for writes that the state machine rejected. None of them changed anything. */
 
 import type { Advice } from '../../core/base/advice/index.ts';
-import type {
-  Condition,
-  OperationReply,
-  Value,
-  VersionedValue,
-} from '../../core/runtime/client/index.ts';
+import type { Condition, OperationReply, Value, VersionedValue } from '../../core/client/index.ts';
 import { OmnikvError, type ErrorId } from '../../core/base/errors.ts';
-import type { KeyOperation } from '../../core/logic/kv/operations/index.ts';
+import type { KeyOperation } from '../../core/store/kv/operations/index.ts';
 import { AnsweredError } from '../terminal/answered-error.ts';
 import { valueToLine, versionedToJson } from '../terminal/render-value.ts';
 import { keyCommand } from '../syntax/verb.ts';

@@ -3,8 +3,8 @@
  * that users can type, such as `put`.
  */
 
-import type { Client, Condition, OperationReply } from '../../core/runtime/client/index.ts';
-import type { KeyOperation, ReplyTo } from '../../core/logic/kv/operations/index.ts';
+import type { Client, Condition, OperationReply } from '../../core/client/index.ts';
+import type { KeyOperation, ReplyTo } from '../../core/store/kv/operations/index.ts';
 import type { Fields, ValuesOf } from '../syntax/fields.ts';
 import {
   NODE,

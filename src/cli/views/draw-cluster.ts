@@ -10,10 +10,10 @@ import type {
   ClusterOverview,
   NodeOverview,
   NonMemberOverview,
-} from '../../core/management/admin/status/cluster-overview.ts';
-import type { LinkOverview } from '../../core/management/admin/status/link-overview.ts';
-import { isStalled } from '../../core/management/admin/status/symptoms.ts';
-import type { LinkFault } from '../../core/logic/wire/link-fault.ts';
+} from '../../core/admin/status/cluster-overview.ts';
+import type { LinkOverview } from '../../core/admin/status/link-overview.ts';
+import { isStalled } from '../../core/admin/status/symptoms.ts';
+import type { LinkFault } from '../../core/store/wire/link-fault.ts';
 import { renderTable, type Colour, type Drawing, type Paint } from '../terminal/output.ts';
 import { wrapText } from '../terminal/wrap-text.ts';
 

@@ -5,8 +5,8 @@
  * recovery (D23).
  */
 
-import type { InspectedItem, LogProblem } from '../../core/io/storage/index.ts';
-import { compareBallots, parseBallot } from '../../core/logic/omnipaxos/model/ballot.ts';
+import type { InspectedItem, LogProblem } from '../../core/log/storage/index.ts';
+import { compareBallots, parseBallot } from '../../core/log/omnipaxos/model/ballot.ts';
 import type { LogEntry } from './log-entry.ts';
 
 type Inspected<Kind extends InspectedItem['kind']> = Extract<InspectedItem, { kind: Kind }>;

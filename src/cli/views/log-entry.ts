@@ -5,9 +5,9 @@
  * as bytes; validating the log is left to the storage module.
  */
 
-import type { Command } from '../../core/logic/kv/operations/command.ts';
-import type { Operation } from '../../core/logic/kv/operations/index.ts';
-import { decodeCommand } from '../../core/logic/wire/index.ts';
+import type { Command } from '../../core/store/kv/operations/command.ts';
+import type { Operation } from '../../core/store/kv/operations/index.ts';
+import { decodeCommand } from '../../core/store/wire/index.ts';
 import { formatOperation } from '../verbs/index.ts';
 import type { JsonObject } from '../terminal/output.ts';
 import { describeEffects, effectsToJson } from './redis-effects.ts';

@@ -11,10 +11,10 @@ import {
   type HostAddress,
 } from '../../core/base/advice/index.ts';
 import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.ts';
-import { defaultListen } from '../../core/io/founding/index.ts';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../../core/management/admin/index.ts';
-import type { RecoveryStep } from './recovery-steps.ts';
+import { defaultListen } from '../../features/hosts/founding/index.ts';
+import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
+import type { ClusterExplanation } from '../../core/admin/index.ts';
+import type { RecoveryStep } from '../../features/backup/cli/recovery-steps.ts';
 
 interface Host extends HostAddress {
   readonly pid: number;

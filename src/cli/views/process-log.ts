@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs';
 
-import { crashFileOf } from '../../core/io/platform/node/file-logger.ts';
+import { crashFileOf } from '../../core/base/platform/node/file-logger.ts';
 import { LogTail } from './log-tail.ts';
 import { parseLogLine, sortByTime, type LogLine } from './render-log-line.ts';
 

@@ -2,9 +2,9 @@
 
 import { textOfBytes, type ByteString } from '../../core/base/codec/byte-string.ts';
 import { DecodeFailure } from '../../core/base/codec/decode-failure.ts';
-import { readEffects } from '../../core/logic/kv/redis/effect-codec.ts';
-import { isFlushNote } from '../../core/logic/kv/redis/flush-note.ts';
-import type { Effect } from '../../core/logic/kv/redis/model/effect.ts';
+import { readEffects } from '../../core/store/kv/redis/effect-codec.ts';
+import { isFlushNote } from '../../core/store/kv/redis/flush-note.ts';
+import type { Effect } from '../../core/store/kv/redis/model/effect.ts';
 
 const MAX_DESCRIBED = 8;
 const MAX_NAME_LENGTH = 64;

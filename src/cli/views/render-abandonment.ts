@@ -1,9 +1,9 @@
 /** What `member abandon` says before and after the change. */
 
 import { advice, omnikv } from '../../core/base/advice/index.ts';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
-import type { Abandonment, MemberReport } from '../../core/management/admin/index.ts';
-import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.ts';
+import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
+import type { Abandonment, MemberReport } from '../../core/admin/index.ts';
+import { nodesWithHosts } from '../../core/admin/nodes/host-names.ts';
 import type { Output } from '../terminal/output.ts';
 import { renderMembers } from './render-members.ts';
 

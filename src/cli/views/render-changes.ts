@@ -1,6 +1,6 @@
 /** The events of a watch, as lines and as JSON. */
 
-import type { WatchEvent } from '../../core/runtime/client/coordination/watch-stream.ts';
+import type { WatchEvent } from '../../core/client/coordination/watch-stream.ts';
 import type { JsonObject } from '../terminal/output.ts';
 import { scanKey, valueToJson, valueToLine } from '../terminal/render-value.ts';
 

@@ -1,6 +1,6 @@
 /** Prints settings as TOML, with the keys and tables that their files accept. */
 
-import type { Setting, SettingValue } from '../../core/io/config/node-settings.ts';
+import type { Setting, SettingValue } from '../../core/config/node-settings.ts';
 
 /** Settings of one table must follow each other, and those of the top level must come first. */
 export function settingLines(settings: readonly Setting[]): string[] {

@@ -1,10 +1,10 @@
 /** Renders the members of a cluster, and the result of a membership change. */
 
 import { advice, elsewhere, omnikv, type Advice } from '../../core/base/advice/index.ts';
-import type { ClusterStatus, MemberReport } from '../../core/management/admin/index.ts';
-import { overviewOf } from '../../core/management/admin/status/cluster-overview.ts';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
-import { nodesWithHosts } from '../../core/management/admin/nodes/host-names.ts';
+import type { ClusterStatus, MemberReport } from '../../core/admin/index.ts';
+import { overviewOf } from '../../core/admin/status/cluster-overview.ts';
+import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
+import { nodesWithHosts } from '../../core/admin/nodes/host-names.ts';
 import type { Configuration } from '../../core/base/membership.ts';
 import { counted } from '../terminal/counted.ts';
 import { renderTable, type Output } from '../terminal/output.ts';

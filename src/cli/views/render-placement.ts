@@ -1,6 +1,6 @@
 /** The lines of `status` about the distances between the nodes. */
 
-import type { ClusterStatus } from '../../core/management/admin/index.ts';
+import type { ClusterStatus } from '../../core/admin/index.ts';
 import { renderTable } from '../terminal/output.ts';
 
 /** The round trips that each node has measured to its peers. Empty if no node reports one. */

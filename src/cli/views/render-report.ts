@@ -13,9 +13,9 @@ import type {
   ResumeReport,
   StartReport,
   StopReport,
-} from '../../core/management/cluster/index.ts';
+} from '../../core/cluster/index.ts';
 import { counted } from '../terminal/counted.ts';
-import { nodeList } from '../../core/management/admin/diagnosis/describe-diagnosis.ts';
+import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
 import type { JsonObject, Output } from '../terminal/output.ts';
 
 /**

@@ -1,12 +1,8 @@
 /** Renders the state of an upgrade. */
 
 import { advice, omnikv, UPGRADE_NODES, type Advice } from '../../core/base/advice/index.ts';
-import { LOWEST_SERVED_LEVEL } from '../../core/logic/kv/model/format-constants.ts';
-import {
-  firstReleaseOf,
-  obstacleToFinish,
-  type UpgradeOverview,
-} from '../../core/management/admin/index.ts';
+import { LOWEST_SERVED_LEVEL } from '../../core/store/kv/model/format-constants.ts';
+import { firstReleaseOf, obstacleToFinish, type UpgradeOverview } from '../../core/admin/index.ts';
 import { renderTable, type JsonObject } from '../terminal/output.ts';
 
 export function upgradeLines(upgrade: UpgradeOverview): string[] {

@@ -3,7 +3,7 @@
  */
 
 import { again, omnikv } from '../../core/base/advice/index.ts';
-import type { VerifyReport } from '../../core/management/admin/index.ts';
+import type { VerifyReport } from '../../core/admin/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import type { JsonObject, Output } from '../terminal/output.ts';
 

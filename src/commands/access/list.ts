@@ -1,7 +1,7 @@
 import { timeoutFlag } from '../../cli/base/flags.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
-import { renderAccess } from '../../cli/views/render-access.ts';
-import { listUsers } from '../../core/management/admin/index.ts';
+import { renderAccess } from '../../features/hosts/cli/render-access.ts';
+import { listUsers } from '../../core/admin/index.ts';
 
 export default class AccessList extends StoreCommand {
   static override readonly effect = 'reads';

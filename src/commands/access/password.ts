@@ -4,12 +4,12 @@ import { advice, omnikv } from '../../core/base/advice/index.ts';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.ts';
 import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.ts';
 import { usageError } from '../../cli/base/to-omnikv-error.ts';
-import { gatewayUrlOf, requirePasswords } from '../../cli/gateway-port.ts';
+import { gatewayUrlOf, requirePasswords } from '../../features/redis/cli/gateway-port.ts';
 import { readFlagText } from '../../cli/operations/read-input.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
-import { renderPassword } from '../../cli/views/render-access.ts';
-import { addSecondPassword, createUser } from '../../core/management/admin/index.ts';
-import { makePrivateIfNew } from '../../core/tools/files/index.ts';
+import { renderPassword } from '../../features/hosts/cli/render-access.ts';
+import { addSecondPassword, createUser } from '../../core/admin/index.ts';
+import { makePrivateIfNew } from '../../core/files/index.ts';
 
 export default class AccessPassword extends StoreCommand {
   static override summary = 'Create a Redis user with a random or a chosen password.';

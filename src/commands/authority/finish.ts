@@ -1,7 +1,10 @@
 import { boolean } from '@oclif/core/flags';
-import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.ts';
-import { authorityToJson, noteFinished } from '../../cli/views/render-authority.ts';
-import { finishRotation } from '../../core/management/admin/index.ts';
+import {
+  AuthorityCommand,
+  rotationTimeoutFlag,
+} from '../../features/hosts/cli/authority-command.ts';
+import { authorityToJson, noteFinished } from '../../features/hosts/cli/render-authority.ts';
+import { finishRotation } from '../../core/admin/index.ts';
 
 export default class AuthorityFinish extends AuthorityCommand {
   static override summary = 'Retire the old authority, and delete its key.';

@@ -5,8 +5,8 @@ import {
   authorityToJson,
   noteKeyHolders,
   nextRotationStep,
-} from '../../cli/views/render-authority.ts';
-import { readAuthorityOverview, whyNodesAreBehind } from '../../core/management/admin/index.ts';
+} from '../../features/hosts/cli/render-authority.ts';
+import { readAuthorityOverview, whyNodesAreBehind } from '../../core/admin/index.ts';
 
 export default class Authority extends StoreCommand {
   static override readonly effect = 'reads';

@@ -1,6 +1,6 @@
 import { boolean } from '@oclif/core/flags';
 import { advice, elsewhere, omnikv } from '../../core/base/advice/index.ts';
-import { rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import { rotationTimeoutFlag } from '../../features/hosts/cli/authority-command.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
 import { formatEndpoint } from '../../core/base/endpoint.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
@@ -13,7 +13,7 @@ import {
   reachesQuorum,
   renewCredentials,
   type RemoteCluster,
-} from '../../core/management/cluster/index.ts';
+} from '../../core/cluster/index.ts';
 
 export default class AuthorityRenew extends StoreCommand {
   static override summary = "Renew a client's certificate after a rotation or restore.";

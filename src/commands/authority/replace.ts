@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 
 import { boolean, string } from '@oclif/core/flags';
 import { advice, again, omnikv } from '../../core/base/advice/index.ts';
-import { rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import { rotationTimeoutFlag } from '../../features/hosts/cli/authority-command.ts';
 import { hidePath } from '../../cli/base/publish-guard.ts';
 import { usageError } from '../../cli/base/to-omnikv-error.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
@@ -15,26 +15,26 @@ import {
   noteFinished,
   noteVerifiedGateways,
   verifiedGateways,
-} from '../../cli/views/render-authority.ts';
-import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.ts';
+} from '../../features/hosts/cli/render-authority.ts';
+import { noteRetiringAfterSwitch } from '../../features/backup/cli/render-retiring.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
-import { workingDirectory } from '../../core/io/platform/surroundings.ts';
-import type { PublicAuthority } from '../../core/logic/kv/model/authority.ts';
+import { workingDirectory } from '../../core/base/platform/surroundings.ts';
+import type { PublicAuthority } from '../../core/store/kv/model/authority.ts';
 import {
   collectStatus,
   readAuthorityOverview,
   readRetiring,
   replaceAuthority,
   type StepReport,
-} from '../../core/management/admin/index.ts';
+} from '../../core/admin/index.ts';
 import {
   readOwnAuthority,
   requireFreeForCopy,
   saveAuthority,
   type LocalCluster,
-} from '../../core/management/cluster/index.ts';
-import { writeOutput } from '../../core/tools/files/index.ts';
-import type { Client } from '../../core/runtime/client/index.ts';
+} from '../../core/cluster/index.ts';
+import { writeOutput } from '../../core/files/index.ts';
+import type { Client } from '../../core/client/index.ts';
 
 interface Choices {
   /** Undefined for standard output. */

@@ -1,6 +1,9 @@
-import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.ts';
-import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.ts';
-import { rotateAuthority } from '../../core/management/admin/index.ts';
+import {
+  AuthorityCommand,
+  rotationTimeoutFlag,
+} from '../../features/hosts/cli/authority-command.ts';
+import { authorityToJson, nextRotationStep } from '../../features/hosts/cli/render-authority.ts';
+import { rotateAuthority } from '../../core/admin/index.ts';
 
 export default class AuthorityRotate extends AuthorityCommand {
   static override summary = 'Create a new authority, which the nodes trust too.';

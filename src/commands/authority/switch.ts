@@ -1,11 +1,14 @@
 import { boolean } from '@oclif/core/flags';
 import { again, omnikv } from '../../core/base/advice/index.ts';
-import { AuthorityCommand, rotationTimeoutFlag } from '../../cli/authority-command.ts';
+import {
+  AuthorityCommand,
+  rotationTimeoutFlag,
+} from '../../features/hosts/cli/authority-command.ts';
 import type { StoreFlags } from '../../cli/operations/store-command.ts';
 import { ask, canAsk } from '../../cli/terminal/ask.ts';
 import { counted } from '../../cli/terminal/counted.ts';
-import { authorityToJson, nextRotationStep } from '../../cli/views/render-authority.ts';
-import { noteRetiringAfterSwitch } from '../../cli/views/render-retiring.ts';
+import { authorityToJson, nextRotationStep } from '../../features/hosts/cli/render-authority.ts';
+import { noteRetiringAfterSwitch } from '../../features/backup/cli/render-retiring.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import {
   awaitSwitchable,
@@ -13,7 +16,7 @@ import {
   switchAuthority,
   switchBack,
   type StepReport,
-} from '../../core/management/admin/index.ts';
+} from '../../core/admin/index.ts';
 
 export default class AuthoritySwitch extends AuthorityCommand {
   static override summary = 'Use only the new authority, or go back to the old.';

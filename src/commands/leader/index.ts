@@ -5,7 +5,7 @@
 
 import { ClusterCommand } from '../../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../../cli/base/flags.ts';
-import { collectStatus, noLeaderError } from '../../core/management/admin/index.ts';
+import { collectStatus, noLeaderError } from '../../core/admin/index.ts';
 
 export default class Leader extends ClusterCommand {
   static override readonly effect = 'reads';

@@ -2,7 +2,7 @@ import { string } from '@oclif/core/args';
 import { omnikv } from '../../core/base/advice/index.ts';
 import { ClusterCommand } from '../../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../../cli/base/flags.ts';
-import { moveLeader } from '../../core/management/admin/index.ts';
+import { moveLeader } from '../../core/admin/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 
 export default class LeaderMove extends ClusterCommand {

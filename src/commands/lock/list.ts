@@ -5,7 +5,7 @@ import { renderTable } from '../../cli/terminal/output.ts';
 import { scanKey } from '../../cli/terminal/render-value.ts';
 import { keyToWord } from '../../cli/views/render-changes.ts';
 import { formatDuration } from '../../core/base/text.ts';
-import type { ListedTicket } from '../../core/logic/wire/client-messages.ts';
+import type { ListedTicket } from '../../core/store/wire/client-messages.ts';
 
 const HEADER = ['LOCK', 'STATE', 'TICKET', 'FENCE', 'LIMIT', 'EXPIRES', 'LABEL'];
 

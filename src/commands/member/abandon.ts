@@ -12,13 +12,13 @@ import {
   checkAbandonment,
   hostsOf,
   type Abandonment,
-} from '../../core/management/admin/index.ts';
+} from '../../core/admin/index.ts';
 import {
   isRemote,
   localProvisioner,
   NO_PROVISIONER,
   type ReachedCluster,
-} from '../../core/management/cluster/index.ts';
+} from '../../core/cluster/index.ts';
 
 export default class MemberAbandon extends MemberCommand {
   static override summary = 'Go on without half of the members, which are lost for good.';

@@ -2,7 +2,7 @@ import { omnikv, startNodes } from '../../core/base/advice/index.ts';
 import { ClusterCommand } from '../../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../../cli/base/flags.ts';
 import { memberTable } from '../../cli/views/render-members.ts';
-import { collectStatus, statusToJson } from '../../core/management/admin/index.ts';
+import { collectStatus, statusToJson } from '../../core/admin/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 
 export default class MemberList extends ClusterCommand {

@@ -1,13 +1,9 @@
 import { omnikv } from '../../core/base/advice/index.ts';
 import { nodesArgument } from '../../cli/base/cluster-command.ts';
 import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.ts';
-import { renderInvitation } from '../../cli/views/render-access.ts';
-import {
-  createInvitation,
-  describeReplacedHost,
-  hostsOf,
-} from '../../core/management/admin/index.ts';
-import type { ReachedCluster } from '../../core/management/cluster/index.ts';
+import { renderInvitation } from '../../features/hosts/cli/render-access.ts';
+import { createInvitation, describeReplacedHost, hostsOf } from '../../core/admin/index.ts';
+import type { ReachedCluster } from '../../core/cluster/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { DEFAULT_INVITATION_MS } from '../../core/base/limits.ts';
 

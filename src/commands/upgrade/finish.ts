@@ -9,7 +9,7 @@ import {
   finishUpgrade,
   firstReleaseOf,
   type FinishPlan,
-} from '../../core/management/admin/index.ts';
+} from '../../core/admin/index.ts';
 
 export default class UpgradeFinish extends StoreCommand {
   static override summary = 'Raise the feature level, which rules out a rollback.';

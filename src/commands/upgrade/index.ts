@@ -2,7 +2,7 @@ import { ClusterCommand } from '../../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../../cli/base/flags.ts';
 import { nextUpgradeStep, upgradeLines, upgradeToJson } from '../../cli/views/render-upgrade.ts';
 import { readVersion } from '../../core/base/package-path.ts';
-import { collectStatus, noLeaderError, upgradeOf } from '../../core/management/admin/index.ts';
+import { collectStatus, noLeaderError, upgradeOf } from '../../core/admin/index.ts';
 
 export default class Upgrade extends ClusterCommand {
   static override readonly effect = 'reads';

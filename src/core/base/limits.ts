@@ -1,7 +1,7 @@
 /**
  * The limits on users, peers and the disk, and the bounds that depend on each other (R1).
  *
- * test/base/limits.test.ts asserts those dependencies. A constant that tunes only one file, such as a
+ * test/core/base/limits.test.ts asserts those dependencies. A constant that tunes only one file, such as a
  * client's retry count, is defined in that file. Sizes are in bytes, and times in milliseconds
  * unless the name says ticks. A limit that protects memory is checked before anything is allocated.
  */

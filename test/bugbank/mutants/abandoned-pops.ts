@@ -1,13 +1,13 @@
 /** Mutants of how a gateway puts back what it has popped for a client that has left (G102). */
 
-import type * as Scenarios from '../../services/redis-gateway/abandoned-pop-scenarios.ts';
+import type * as Scenarios from '../../features/redis/gateway/abandoned-pop-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const PIPELINE = 'src/core/services/redis-gateway/pipeline';
+const PIPELINE = 'src/features/redis/gateway/pipeline';
 const takenFrom = 'rule G102';
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/services/redis-gateway/abandoned-pop-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/gateway/abandoned-pop-scenarios.ts');
 
 export const ABANDONED_POP_MUTANTS: readonly Mutant[] = [
   {
@@ -81,7 +81,7 @@ export const ABANDONED_POP_MUTANTS: readonly Mutant[] = [
     takenFrom,
     edits: [
       {
-        file: 'src/core/logic/redis-commands/commands/common/blocking.ts',
+        file: 'src/features/redis/engine/commands/common/blocking.ts',
         find: 'context.notePop(key);',
         replace: '',
       },

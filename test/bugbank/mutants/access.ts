@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import type * as AccessStateModule from '../../support/access-state.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const EXECUTE = 'src/core/logic/kv/execute/execute-access.ts';
+const EXECUTE = 'src/core/store/kv/execute/execute-access.ts';
 
 async function logOf(load: Load) {
   const { AccessLog } = await load<typeof AccessStateModule>('test/support/access-state.ts');

@@ -1,6 +1,6 @@
 /** Mutants of the archive's writer and reader. */
 
-import type * as Scenarios from '../../tools/archive/scenarios.ts';
+import type * as Scenarios from '../../features/backup/archive/scenarios.ts';
 import type { Mutant } from '../mutant.ts';
 
 const HEALED =
@@ -8,7 +8,9 @@ const HEALED =
 
 function story(name: keyof typeof Scenarios.STORIES): Mutant['kill'] {
   return async (load) => {
-    const { Scenario, STORIES } = await load<typeof Scenarios>('test/tools/archive/scenarios.ts');
+    const { Scenario, STORIES } = await load<typeof Scenarios>(
+      'test/features/backup/archive/scenarios.ts',
+    );
     STORIES[name](new Scenario());
   };
 }
@@ -20,7 +22,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y4',
     edits: [
       {
-        file: 'src/core/tools/archive/read/read-entries.ts',
+        file: 'src/features/backup/archive/read/read-entries.ts',
         find: 'throw lacking(catalog, idx, toIdx);',
         replace: 'return;',
       },
@@ -34,7 +36,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.4.0, rule Y6',
     edits: [
       {
-        file: 'src/core/tools/archive/write/log-copier.ts',
+        file: 'src/features/backup/archive/write/log-copier.ts',
         find: "if (!isSameLog(theirs, ours)) return 'differs';",
         replace: '',
       },
@@ -48,7 +50,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.11.0, rule Y71',
     edits: [
       {
-        file: 'src/core/tools/archive/write/log-copier.ts',
+        file: 'src/features/backup/archive/write/log-copier.ts',
         find: 'yield* this.requireContinuation();',
         replace: '',
       },
@@ -62,12 +64,12 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'litestream#251, rule Y9',
     edits: [
       {
-        file: 'src/core/tools/archive/read/catalog.ts',
+        file: 'src/features/backup/archive/read/catalog.ts',
         find: 'for (const name of gone) this.#forget(name);',
         replace: '',
       },
       {
-        file: 'src/core/tools/archive/read/catalog.ts',
+        file: 'src/features/backup/archive/read/catalog.ts',
         find: 'if (!changed.has(name)) this.#objects.delete(name);',
         replace: 'void name;',
       },
@@ -81,7 +83,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'litestream#1463, rule Y10',
     edits: [
       {
-        file: 'src/core/tools/archive/write/archiver.ts',
+        file: 'src/features/backup/archive/write/archiver.ts',
         find: 'history?.stored?.beforeHeld?.anchorIdx ?? history?.stored?.anchorIdx',
         replace: 'history?.stored?.idx',
       },
@@ -95,7 +97,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y5',
     edits: [
       {
-        file: 'src/core/tools/archive/write/upkeep.ts',
+        file: 'src/features/backup/archive/write/upkeep.ts',
         find: ' || !(yield* catalog.verify(pruning.base))',
         replace: '',
       },
@@ -109,7 +111,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y3',
     edits: [
       {
-        file: 'src/core/tools/archive/write/upkeep.ts',
+        file: 'src/features/backup/archive/write/upkeep.ts',
         find: 'yield* this.#readBack(merged);',
         replace: '',
       },
@@ -123,7 +125,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.4.0, rule Y7',
     edits: [
       {
-        file: 'src/core/tools/archive/read/place-time.ts',
+        file: 'src/features/backup/archive/read/place-time.ts',
         find: 'if (isUnbounded || (yield* mayDiffer(catalog, candidates)))',
         replace: 'if (false)',
       },
@@ -137,7 +139,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y23',
     edits: [
       {
-        file: 'src/core/tools/archive/model/changes-data.ts',
+        file: 'src/features/backup/archive/model/changes-data.ts',
         find: "'clock', 'register']",
         replace: "'clock', 'register', 'oneShot']",
       },
@@ -145,7 +147,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     features: ['archiver'],
     async kill(load) {
       const { archiveUnderWrongClocks } = await load<typeof Scenarios>(
-        'test/tools/archive/scenarios.ts',
+        'test/features/backup/archive/scenarios.ts',
       );
       archiveUnderWrongClocks();
     },
@@ -156,7 +158,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y9',
     edits: [
       {
-        file: 'src/core/tools/archive/write/upkeep.ts',
+        file: 'src/features/backup/archive/write/upkeep.ts',
         find: 'if (history.hasHadSnapshot) {',
         replace: 'if (true) {',
       },
@@ -170,7 +172,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y6',
     edits: [
       {
-        file: 'src/core/tools/archive/write/log-copier.ts',
+        file: 'src/features/backup/archive/write/log-copier.ts',
         find: '[end.beforeHeld, end]',
         replace: '[end]',
       },
@@ -184,7 +186,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y7',
     edits: [
       {
-        file: 'src/core/tools/archive/model/position.ts',
+        file: 'src/features/backup/archive/model/position.ts',
         find: 'if (isHeld) position.isDisputed = true;',
         replace: '',
       },
@@ -198,7 +200,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y7',
     edits: [
       {
-        file: 'src/core/tools/archive/read/place-time.ts',
+        file: 'src/features/backup/archive/read/place-time.ts',
         find: 'peakMs - fromMs > AGREEMENT_MS',
         replace: 'false',
       },
@@ -212,7 +214,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.5.0, rule Y20',
     edits: [
       {
-        file: 'src/core/tools/archive/model/clocks.ts',
+        file: 'src/features/backup/archive/model/clocks.ts',
         find: 'Math.abs(leadOf(reading)) <=',
         replace: 'leadOf(reading) <=',
       },
@@ -227,7 +229,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y21',
     edits: [
       {
-        file: 'src/core/tools/archive/model/position.ts',
+        file: 'src/features/backup/archive/model/position.ts',
         find: 'position.isDisputed ||= position.timeMs - timeMs > AGREEMENT_MS;',
         replace: '',
       },
@@ -241,7 +243,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y22',
     edits: [
       {
-        file: 'src/core/tools/archive/write/log-copier.ts',
+        file: 'src/features/backup/archive/write/log-copier.ts',
         find: 'history.buffer.addStep(step);',
         replace: 'void step;',
       },
@@ -256,7 +258,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y20',
     edits: [
       {
-        file: 'src/core/tools/archive/write/log-copier.ts',
+        file: 'src/features/backup/archive/write/log-copier.ts',
         find: 'if (page.isContinued === true) return page;',
         replace: '',
       },

@@ -1,12 +1,12 @@
 /** Mutants of the order between the connections of a gateway (G66 to G68). */
 
-import type * as Scenarios from '../../services/redis-gateway/arrival-scenarios.ts';
+import type * as Scenarios from '../../features/redis/gateway/arrival-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SHOWN = 'no seed with gateways has shown it';
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/services/redis-gateway/arrival-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/gateway/arrival-scenarios.ts');
 
 export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
   {
@@ -15,7 +15,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G66',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/subscriptions.ts',
+        file: 'src/features/redis/gateway/events/subscriptions.ts',
         find: 'await this.#count(subscriber, readEndIdx);',
         replace:
           'const counted = new Promise((resolve) => this.#afterWrite.push(resolve));' +
@@ -32,7 +32,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G66',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/requests/log-marks.ts',
+        file: 'src/features/redis/gateway/requests/log-marks.ts',
         find: 'this.#marks[0]?.openCount === 0 &&',
         replace: 'this.#marks[0] !== undefined &&',
       },
@@ -46,7 +46,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G66',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/topic.ts',
+        file: 'src/features/redis/gateway/events/topic.ts',
         find: 'index >= fromIdx &&',
         replace: 'fromIdx !== Infinity &&',
       },
@@ -60,7 +60,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G68',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/waiters.ts',
+        file: 'src/features/redis/gateway/events/waiters.ts',
         find: 'if (!isWrite || lines.has(key)) found.add(line);',
         replace: '',
       },
@@ -75,7 +75,7 @@ export const ARRIVAL_ORDER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G18',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/subscriptions.ts',
+        file: 'src/features/redis/gateway/events/subscriptions.ts',
         find: 'await readEndIdx()',
         replace: '0',
       },

@@ -1,17 +1,18 @@
 /** Mutants of what a failed assertion stops. */
 
-import type * as Replica from '../../runtime/replica/assertion-scenarios.ts';
-import type * as Gateway from '../../services/redis-gateway/assertion-scenarios.ts';
-import type * as Archive from '../../tools/archive/assertion-scenarios.ts';
+import type * as Replica from '../../features/redis/replica/assertion-scenarios.ts';
+import type * as Gateway from '../../features/redis/gateway/assertion-scenarios.ts';
+import type * as Archive from '../../features/backup/archive/assertion-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const NONE_FAILS = 'no assertion fails in a run without a second bug';
 
 const replicaOf = (load: Load) =>
-  load<typeof Replica>('test/runtime/replica/assertion-scenarios.ts');
+  load<typeof Replica>('test/features/redis/replica/assertion-scenarios.ts');
 const gatewayOf = (load: Load) =>
-  load<typeof Gateway>('test/services/redis-gateway/assertion-scenarios.ts');
-const archiveOf = (load: Load) => load<typeof Archive>('test/tools/archive/assertion-scenarios.ts');
+  load<typeof Gateway>('test/features/redis/gateway/assertion-scenarios.ts');
+const archiveOf = (load: Load) =>
+  load<typeof Archive>('test/features/backup/archive/assertion-scenarios.ts');
 
 export const ASSERTION_MUTANTS: readonly Mutant[] = [
   {
@@ -20,7 +21,7 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G76',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/batch-executor.ts',
+        file: 'src/features/redis/engine/execution/batch-executor.ts',
         find: 'this.#options.onBug(error);',
         replace: 'throw error;',
       },
@@ -34,7 +35,7 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G76',
     edits: [
       {
-        file: 'src/core/logic/lua/runtime/calls.ts',
+        file: 'src/features/redis/lua/runtime/calls.ts',
         find: 'if (!(error instanceof LuaError)) throw error;',
         replace: "if (!(error instanceof LuaError)) return new LuaError('failed', undefined);",
       },
@@ -48,7 +49,7 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G76',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/pipeline/pipeline.ts',
+        file: 'src/features/redis/gateway/pipeline/pipeline.ts',
         find: 'this.#advance(() => this.#reply(answer, isAlone));',
         replace: 'this.#reply(answer, isAlone); this.run();',
       },
@@ -62,7 +63,7 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y15',
     edits: [
       {
-        file: 'src/core/tools/archive/write/archiver.ts',
+        file: 'src/features/backup/archive/write/archiver.ts',
         find: 'this.#context.catalog.checkWritable();',
         replace: '',
       },
@@ -76,7 +77,7 @@ export const ASSERTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y15',
     edits: [
       {
-        file: 'src/core/tools/archive/read/catalog.ts',
+        file: 'src/features/backup/archive/read/catalog.ts',
         find: 'this.checkWritable();\n    this.#forget(name);',
         replace: 'this.#forget(name);',
       },

@@ -19,7 +19,7 @@ export const AUDIT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N53',
     edits: [
       {
-        file: 'src/core/runtime/server/access/audited-sink.ts',
+        file: 'src/features/hosts/access/audited-sink.ts',
         find: '      record(body);\n      sink.replyNow',
         replace: '      sink.replyNow',
       },
@@ -37,7 +37,7 @@ export const AUDIT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N54',
     edits: [
       {
-        file: 'src/core/logic/wire/audit-details.ts',
+        file: 'src/core/store/wire/audit-details.ts',
         find: 'details: detailsOfChange(change)',
         replace: 'details: { ...change }',
       },
@@ -64,7 +64,7 @@ export const AUDIT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N56',
     edits: [
       {
-        file: 'src/core/io/platform/audit-log.ts',
+        file: 'src/core/base/platform/audit-log.ts',
         find: 'this.#lines.find(key, nowMs)',
         replace: 'this.#lines.find(attempts.last.actor.credential, nowMs)',
       },

@@ -1,12 +1,12 @@
 /** Incidents in a rotation of the certificate authority. The seeded model catches each of them. */
 
-import type * as World from '../../runtime/server/authority/model-world.ts';
+import type * as World from '../../features/hosts/authority/model-world.ts';
 import type { Edit, Mutant } from '../mutant.ts';
 
-const STEPS = 'src/core/logic/kv/execute/execute-authority.ts';
-const DIRECTORY = 'src/core/io/certificates/authority-directory.ts';
-const KEEPER = 'src/core/runtime/server/authority/authority-keeper.ts';
-const KEYS = 'src/core/runtime/server/authority/key-service.ts';
+const STEPS = 'src/core/store/kv/execute/execute-authority.ts';
+const DIRECTORY = 'src/features/hosts/certificates/authority-directory.ts';
+const KEEPER = 'src/features/hosts/authority/authority-keeper.ts';
+const KEYS = 'src/features/hosts/authority/key-service.ts';
 
 /** `seed` is one at which the model shows the bug. Any change to the model may need another. */
 function mutant(id: number, rule: string, title: string, edit: Edit & { seed: number }): Mutant {
@@ -17,7 +17,7 @@ function mutant(id: number, rule: string, title: string, edit: Edit & { seed: nu
     edits: [edit],
     kill: async (load) => {
       const { runRotations } = await load<typeof World>(
-        'test/runtime/server/authority/model-world.ts',
+        'test/features/hosts/authority/model-world.ts',
       );
       await runRotations(edit.seed);
     },
@@ -57,7 +57,7 @@ export const AUTHORITY_MUTANTS: readonly Mutant[] = [
     seed: 1,
   }),
   mutant(305, 'N40', 'a key file is renamed into place before its content is synced', {
-    file: 'src/core/io/platform/replace-file.ts',
+    file: 'src/core/base/platform/replace-file.ts',
     find: 'writeNewFile(fileSystem, temporary, bytes, isDurable);',
     replace: 'writeNewFile(fileSystem, temporary, bytes, false);',
     seed: 1,

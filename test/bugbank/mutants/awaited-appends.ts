@@ -1,18 +1,18 @@
 /** Mutants of `appendNotify` (Z25). They are also the controls of the library's random runs. */
 
-import type * as Runs from '../../entry-points/library/fault-run.ts';
-import type * as Stories from '../../entry-points/library/returning-leader.ts';
+import type * as Runs from '../../core/log/library/fault-run.ts';
+import type * as Stories from '../../core/log/library/returning-leader.ts';
 import type { Edit, Load, Mutant } from '../mutant.ts';
 import { loaderOf } from '../loader.ts';
 
-const LIBRARY = 'src/core/entry-points/library';
+const LIBRARY = 'src/core/log/library';
 const CALLS = `${LIBRARY}/awaited-appends.ts`;
 const LINEAGE = `${LIBRARY}/log-lineage.ts`;
 const FORWARDING = `${LIBRARY}/forwarding.ts`;
 
 type Check = (library: Runs.Library) => Promise<unknown>;
 
-const helper = <Module>(name: string) => loaderOf('')<Module>(`test/entry-points/library/${name}`);
+const helper = <Module>(name: string) => loaderOf('')<Module>(`test/core/log/library/${name}`);
 
 /** The run of this seed fails with the mutant. If the runs change, search from seed 1 for another. */
 const run =
@@ -27,8 +27,7 @@ const story =
     await (await helper<typeof Stories>('returning-leader.ts'))[name](library);
 
 function mutant(id: number, title: string, check: Check, edit: Edit): Mutant {
-  const kill = async (load: Load) =>
-    void (await check(await load<Runs.Library>('src/core/index.ts')));
+  const kill = async (load: Load) => void (await check(await load<Runs.Library>('src/index.ts')));
   const unseenBySimulator = "the simulator runs nodes, and not the library's class";
   return { id, title, takenFrom: 'rule Z25', edits: [edit], kill, unseenBySimulator };
 }
@@ -81,7 +80,7 @@ export const AWAITED_APPEND_MUTANTS: readonly Mutant[] = [
   ),
   {
     ...mutant(1937, 'a call takes a fetched entry of a later round for its own', run(110), {
-      file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
+      file: 'src/core/log/omnipaxos/log/replicated-log.ts',
       find: 'this.#watcher?.noteLaterRound(this.#decidedIdx, this.#acceptedIdx);',
       replace: ';',
     }),

@@ -1,16 +1,16 @@
 /** Mutants of the archiver in a bucket whose owner deletes objects, or moves them to cold storage. */
 
-import type * as Stories from '../../tools/archive/bucket-stories.ts';
-import type * as Scenarios from '../../tools/archive/scenarios.ts';
+import type * as Stories from '../../features/backup/archive/bucket-stories.ts';
+import type * as Scenarios from '../../features/backup/archive/scenarios.ts';
 import type { Mutant } from '../mutant.ts';
 
-const ARCHIVE = 'src/core/tools/archive';
+const ARCHIVE = 'src/features/backup/archive';
 const NO_RULES = 'its random runs have no lifecycle rule and no cold storage';
 
 function story(name: keyof typeof Stories.BUCKET_STORIES): Mutant['kill'] {
   return async (load) => {
-    const { Scenario } = await load<typeof Scenarios>('test/tools/archive/scenarios.ts');
-    const stories = await load<typeof Stories>('test/tools/archive/bucket-stories.ts');
+    const { Scenario } = await load<typeof Scenarios>('test/features/backup/archive/scenarios.ts');
+    const stories = await load<typeof Stories>('test/features/backup/archive/bucket-stories.ts');
     stories.BUCKET_STORIES[name](new Scenario());
   };
 }

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 
-import type * as Passwords from '../../../src/core/runtime/replica/redis/chosen-passwords.ts';
+import type * as Passwords from '../../../src/features/redis/replica/chosen-passwords.ts';
 import type { Mutant } from '../mutant.ts';
 
-const FILE = 'src/core/runtime/replica/redis/chosen-passwords.ts';
+const FILE = 'src/features/redis/replica/chosen-passwords.ts';
 
 export const CHOSEN_PASSWORD_MUTANTS: readonly Mutant[] = [
   {

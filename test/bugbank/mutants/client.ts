@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as OneShotModule from '../../../src/core/runtime/client/exchanges/one-shot-exchange.ts';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
-import type * as FakeClusterModule from '../../runtime/client/fake-cluster.ts';
-import type { FakeCluster, FakeNode } from '../../runtime/client/fake-cluster.ts';
+import type * as OneShotModule from '../../../src/core/client/exchanges/one-shot-exchange.ts';
+import type { Operation } from '../../../src/core/store/kv/operations/index.ts';
+import type * as FakeClusterModule from '../../core/client/fake-cluster.ts';
+import type { FakeCluster, FakeNode } from '../../core/client/fake-cluster.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const DISPATCHER = 'src/core/runtime/client/dispatch/dispatcher.ts';
-const ONE_SHOT = 'src/core/runtime/client/exchanges/one-shot-exchange.ts';
+const DISPATCHER = 'src/core/client/dispatch/dispatcher.ts';
+const ONE_SHOT = 'src/core/client/exchanges/one-shot-exchange.ts';
 const INCREMENT: Operation = { kind: 'increment', key: 'n', by: 1n };
 
 type Module = typeof FakeClusterModule;
@@ -19,7 +19,7 @@ async function clusterOf(
   load: Load,
   scriptOf: (module: Module) => FakeNode['script'],
 ): Promise<FakeCluster> {
-  const module = await load<Module>('test/runtime/client/fake-cluster.ts');
+  const module = await load<Module>('test/core/client/fake-cluster.ts');
   const cluster = new module.FakeCluster();
   cluster.node(1).script = scriptOf(module);
   return cluster;
@@ -97,7 +97,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K5',
     edits: [
       {
-        file: 'src/core/runtime/client/exchanges/session.ts',
+        file: 'src/core/client/exchanges/session.ts',
         find: `    this.#isInDoubt ||= this.#isAwaiting;`,
         replace: `    if (this.#isAwaiting) this.#sequence += 1;
     this.#isInDoubt ||= this.#isAwaiting;`,
@@ -118,7 +118,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K5',
     edits: [
       {
-        file: 'src/core/runtime/client/exchanges/session.ts',
+        file: 'src/core/client/exchanges/session.ts',
         find: `    this.#spend();
     return 'unknown';`,
         replace: `    this.#end();
@@ -160,12 +160,12 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'C9',
     edits: [
       {
-        file: 'src/core/runtime/client/dispatch/routing.ts',
+        file: 'src/core/client/dispatch/routing.ts',
         find: `    if (this.pids[this.#turn] === pid) this.#turn = (this.#turn + 1) % this.pids.length;\n`,
         replace: '',
       },
       {
-        file: 'src/core/runtime/client/dispatch/outcome.ts',
+        file: 'src/core/client/dispatch/outcome.ts',
         find: `    case 'OMNIKV_TIMEOUT':
       return 'askAnother';
     case 'OMNIKV_OVERLOADED':`,

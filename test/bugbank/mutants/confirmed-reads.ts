@@ -1,12 +1,12 @@
 /** Mutants of the reads that a client confirms itself. */
 
-import type * as Scenarios from '../../services/redis-gateway/read-scenarios.ts';
+import type * as Scenarios from '../../features/redis/gateway/read-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const READS = 'src/core/runtime/client/reads/confirmed-reads.ts';
+const READS = 'src/core/client/reads/confirmed-reads.ts';
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/services/redis-gateway/read-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/gateway/read-scenarios.ts');
 
 export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
   {
@@ -48,8 +48,8 @@ export const CONFIRMED_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Q8',
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/read-ballots.ts',
-        find: "import { formatBallot } from '../../../logic/omnipaxos/model/ballot.js';",
+        file: 'src/core/node/replica/requests/read-ballots.ts',
+        find: "import { formatBallot } from '../../../log/omnipaxos/model/ballot.ts';",
         replace: 'const formatBallot = ({ n, priority, pid }) => [n, priority, pid].join();',
       },
     ],

@@ -2,22 +2,22 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/logic/kv/index.ts';
-import { decodeChanges } from '../../../src/core/logic/kv/model/change.ts';
-import type { Operation, Statement } from '../../../src/core/logic/kv/operations/index.ts';
-import type * as NativePollsModule from '../../../src/core/runtime/replica/watch/native-polls.ts';
-import type { ServerReplyBody } from '../../../src/core/logic/wire/client-messages.ts';
-import type * as OldLog from '../../runtime/replica/old-log.ts';
+import type * as Kv from '../../../src/core/store/kv/index.ts';
+import { decodeChanges } from '../../../src/core/store/kv/model/change.ts';
+import type { Operation, Statement } from '../../../src/core/store/kv/operations/index.ts';
+import type * as NativePollsModule from '../../../src/core/node/replica/watch/native-polls.ts';
+import type { ServerReplyBody } from '../../../src/core/store/wire/client-messages.ts';
+import type * as OldLog from '../../core/node/replica/old-log.ts';
 import type * as ReplicaWorldModule from '../../support/replica-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
-const LOCKS = 'src/core/logic/kv/locks.ts';
-const EXECUTOR = 'src/core/logic/kv/operation-executor.ts';
-const HISTORY = 'src/core/runtime/replica/watch/change-history.ts';
-const HISTORY_PASS = 'src/core/runtime/replica/watch/history-pass.ts';
-const NATIVE_POLLS = 'src/core/runtime/replica/watch/native-polls.ts';
-const WATCH_POLLS = 'src/core/runtime/replica/watch/watch-polls.ts';
+const LOG_CLOCK = 'src/core/node/replica/time/log-clock.ts';
+const LOCKS = 'src/core/store/kv/locks.ts';
+const EXECUTOR = 'src/core/store/kv/operation-executor.ts';
+const HISTORY = 'src/core/node/replica/watch/change-history.ts';
+const HISTORY_PASS = 'src/core/node/replica/watch/history-pass.ts';
+const NATIVE_POLLS = 'src/core/node/replica/watch/native-polls.ts';
+const WATCH_POLLS = 'src/core/node/replica/watch/watch-polls.ts';
 
 const ONE = { kind: 'u64', value: 1n } as const;
 const ALL_KEYS = { key: '', isPrefix: true };
@@ -34,7 +34,7 @@ const put = (key: string, ttlMs?: number) =>
   ({ kind: 'put', key, value: ONE, condition: undefined, ttlMs }) as const;
 
 async function machineOf(load: Load) {
-  const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/index.ts');
+  const { KvStateMachine } = await load<typeof Kv>('src/core/store/kv/index.ts');
   const machine = new KvStateMachine();
   machine.apply(0, { kind: 'configure', sessionLimit: 8, oneShotLimit: 64 });
   machine.apply(1, { kind: 'level', level: 2 });
@@ -100,7 +100,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V2',
     edits: [
       {
-        file: 'src/core/logic/kv/kv-state-machine.ts',
+        file: 'src/core/store/kv/kv-state-machine.ts',
         find: 'this.#nowMs = Math.max(this.#nowMs, command.logMs);',
         replace: `this.#application.advance({ nowMs: this.#nowMs, wallMs: this.#wallMs }, index);
         this.#nowMs = Math.max(this.#nowMs, command.logMs);`,
@@ -168,7 +168,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V8',
     edits: [
       {
-        file: 'src/core/logic/kv/table/rows.ts',
+        file: 'src/core/store/kv/table/rows.ts',
         find: `expiry: Expiry): void {
     this.#keep(row);`,
         replace: 'expiry: Expiry): void {',
@@ -278,7 +278,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule O7',
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/feature-levels.ts',
+        file: 'src/core/node/replica/requests/feature-levels.ts',
         find: "if (current < LOWEST_SERVED_LEVEL) return 'wait';",
         replace: "if (current < LOWEST_SERVED_LEVEL) return 'admitted';",
       },
@@ -286,7 +286,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     features: ['old-log', 'uncounted-downtime'],
     async kill(load) {
       const { writeWaitsForTheLevel } = await load<typeof OldLog>(
-        'test/runtime/replica/old-log.ts',
+        'test/core/node/replica/old-log.ts',
       );
       writeWaitsForTheLevel();
     },

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import { RECOVERY_LEVEL } from '../../../src/core/logic/kv/model/format-constants.ts';
-import type * as RedisStateModule from '../../logic/kv/redis/redis-state.ts';
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
+import { RECOVERY_LEVEL } from '../../../src/core/store/kv/model/format-constants.ts';
+import type * as RedisStateModule from '../../core/store/kv/redis/redis-state.ts';
+import type * as LocalRedisModule from '../../features/redis/engine/local-redis.ts';
 import type { Mutant } from '../mutant.ts';
 
-const LOCAL_REDIS = 'test/logic/redis-commands/local-redis.ts';
+const LOCAL_REDIS = 'test/features/redis/engine/local-redis.ts';
 const NO_LONG_STRINGS = 'no simulated client patches a long string';
 
 export const COST_MUTANTS: readonly Mutant[] = [
@@ -17,7 +17,7 @@ export const COST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G42',
     edits: [
       {
-        file: 'src/core/logic/kv/model/paged-string.ts',
+        file: 'src/core/store/kv/model/paged-string.ts',
         find: 'const copy = branch.slice();',
         replace: 'const copy = branch === EMPTY ? branch.slice() : branch;',
       },
@@ -37,7 +37,7 @@ export const COST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G43',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/budget.ts',
+        file: 'src/features/redis/engine/execution/budget.ts',
         find: 'Math.max(this.#costliestWork, work)',
         replace: 'this.#costliestWork + work',
       },
@@ -59,12 +59,12 @@ export const COST_MUTANTS: readonly Mutant[] = [
     title: 'a node forgets the replay work when it loads a snapshot',
     takenFrom: 'rule D44',
     edits: [
-      { file: 'src/core/logic/kv/kv-state-machine.ts', find: 'part.replayWork ?? 0', replace: '0' },
+      { file: 'src/core/store/kv/kv-state-machine.ts', find: 'part.replayWork ?? 0', replace: '0' },
     ],
     unseenBySimulator: 'simulated clients hardly write entries that cost more than their size',
     async kill(load) {
       const { chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
-        'test/logic/kv/redis/redis-state.ts',
+        'test/core/store/kv/redis/redis-state.ts',
       );
       const state = new RedisState();
       state.apply({ kind: 'level', level: RECOVERY_LEVEL });

@@ -3,8 +3,8 @@
 import type * as ModelModule from '../../support/damage-model.ts';
 import type { Edit, Mutant } from '../mutant.ts';
 
-const DAMAGE = 'src/core/io/founding/damage.ts';
-const FOUNDING = 'src/core/io/founding/decisions.ts';
+const DAMAGE = 'src/features/hosts/founding/damage.ts';
+const FOUNDING = 'src/features/hosts/founding/decisions.ts';
 
 function mutant(id: number, rule: string, title: string, edits: readonly Edit[]): Mutant {
   return {

@@ -1,19 +1,21 @@
 /** Mistakes in the repair of files that were deleted or changed under a running node (D50). */
 
-import type * as Changed from '../../io/storage/changed-files.ts';
-import type * as Files from '../../io/storage/deleted-files.ts';
-import type * as Simulated from '../../tools/simulator/deleted-files.ts';
+import type * as Changed from '../../core/log/storage/changed-files.ts';
+import type * as Files from '../../core/log/storage/deleted-files.ts';
+import type * as Simulated from '../../lab/simulator/deleted-files.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const REPAIR = 'src/core/io/storage/repair/file-repair.ts';
-const RESTORER = 'src/core/io/storage/repair/file-restorer.ts';
+const REPAIR = 'src/core/log/storage/repair/file-repair.ts';
+const RESTORER = 'src/core/log/storage/repair/file-restorer.ts';
 const SHARED = {
   takenFrom: 'D50',
-  unseenBySimulator: 'no seed deletes files; test/tools/simulator/deleted-files.ts scripts that',
+  unseenBySimulator: 'no seed deletes files; test/lab/simulator/deleted-files.ts scripts that',
 };
 
 async function cutPower(load: Load): Promise<void> {
-  const { checkPowerCuts, CHOICES } = await load<typeof Files>('test/io/storage/deleted-files.ts');
+  const { checkPowerCuts, CHOICES } = await load<typeof Files>(
+    'test/core/log/storage/deleted-files.ts',
+  );
   await checkPowerCuts(CHOICES['the last segment']);
 }
 
@@ -38,7 +40,7 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     title: 'the copy of a deleted file is not synced',
     edits: [{ file: RESTORER, find: 'yield (done) => target.sync(done);', replace: '' }],
     async kill(load) {
-      (await load<typeof Simulated>('test/tools/simulator/deleted-files.ts')).survivesDeletions(1);
+      (await load<typeof Simulated>('test/lab/simulator/deleted-files.ts')).survivesDeletions(1);
     },
   },
   {
@@ -54,13 +56,15 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     title: 'a crash before a deleted last segment is missed opens as a shorter log',
     edits: [
       {
-        file: 'src/core/io/storage/persistent-storage.ts',
+        file: 'src/core/log/storage/persistent-storage.ts',
         find: 'this.repair.noteTail();',
         replace: '',
       },
     ],
     async kill(load) {
-      await (await load<typeof Files>('test/io/storage/deleted-files.ts')).checkUnnoticedDeletion();
+      await (
+        await load<typeof Files>('test/core/log/storage/deleted-files.ts')
+      ).checkUnnoticedDeletion();
     },
   },
   {
@@ -69,13 +73,13 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     title: 'a file counts as intact as long as its name exists',
     edits: [
       {
-        file: 'src/core/io/storage/repair/needed-files.ts',
+        file: 'src/core/log/storage/repair/needed-files.ts',
         find: 'return this.#isAnotherInode(file, status);',
         replace: 'return false;',
       },
     ],
     async kill(load) {
-      const simulated = await load<typeof Simulated>('test/tools/simulator/deleted-files.ts');
+      const simulated = await load<typeof Simulated>('test/lab/simulator/deleted-files.ts');
       for (const seed of [1, 2, 3]) simulated.survivesDeletions(seed, { isReplacing: true });
     },
   },
@@ -85,13 +89,13 @@ export const DELETED_FILE_MUTANTS: readonly Mutant[] = [
     title: 'a start accepts a last segment that ends before the noted record',
     edits: [
       {
-        file: 'src/core/io/storage/recovery/recovery.ts',
+        file: 'src/core/log/storage/recovery/recovery.ts',
         find: 'requireNotedRecord(noted, tail.file, tail.end);',
         replace: '',
       },
     ],
     async kill(load) {
-      const { runStory } = await load<typeof Changed>('test/io/storage/changed-files.ts');
+      const { runStory } = await load<typeof Changed>('test/core/log/storage/changed-files.ts');
       for (let seed = 0; seed < 8; seed++)
         await runStory({ target: 'the last segment', accident: 'overwritten', seed });
     },

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 
 import type * as CrashStates from '../../support/crash-states.ts';
-import type * as Storage from '../../../src/core/io/storage/index.ts';
+import type * as Storage from '../../../src/core/log/storage/index.ts';
 import type * as Bench from '../../support/storage-bench.ts';
-import type * as WriteFully from '../../../src/core/io/platform/node/write-fully.ts';
+import type * as WriteFully from '../../../src/core/base/platform/node/write-fully.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const DATA_DIRECTORY = 'src/core/io/storage/directory/data-directory.ts';
-const RECOVERY = 'src/core/io/storage/recovery/recovery.ts';
-const BUFFERED_LOG_FILE = 'src/core/io/storage/log/buffered-log-file.ts';
-const SEGMENT_WRITER = 'src/core/io/storage/log/segment-writer.ts';
+const DATA_DIRECTORY = 'src/core/log/storage/directory/data-directory.ts';
+const RECOVERY = 'src/core/log/storage/recovery/recovery.ts';
+const BUFFERED_LOG_FILE = 'src/core/log/storage/log/buffered-log-file.ts';
+const SEGMENT_WRITER = 'src/core/log/storage/log/segment-writer.ts';
 const FIRST_SEGMENT = '/data/log/0000000000000001-0000000000000000.seg';
 
 type Log = Awaited<ReturnType<Bench.StorageBench['create']>>;
@@ -65,7 +65,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     async kill(load) {
       const { StorageBench, CLUSTER_ID, CountingRandom } = await loadBench(load);
       const { worstCase } = await load<typeof CrashStates>('test/support/crash-states.ts');
-      const { createDataDirectory } = await load<typeof Storage>('src/core/io/storage/index.ts');
+      const { createDataDirectory } = await load<typeof Storage>('src/core/log/storage/index.ts');
       const { fileSystem } = new StorageBench();
       const identity = { clusterId: CLUSTER_ID, pid: 1 };
       createDataDirectory({ fileSystem, random: new CountingRandom(), path: '/data', identity });
@@ -95,7 +95,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
       'the simulator damages sealed segments, whose end the next segment confirms; test/crash damages the last one',
     edits: [
       {
-        file: 'src/core/io/storage/recovery/log-scan.ts',
+        file: 'src/core/log/storage/recovery/log-scan.ts',
         find: `if (later !== undefined && later.lsn > nextLsn && later.syncedLsn >= nextLsn) return true;`,
         replace: `if (later !== undefined && later.lsn === nextLsn) return true;`,
       },
@@ -115,7 +115,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd, ZeroToEnd',
     edits: [
       {
-        file: 'src/core/io/storage/recovery/tail-rewrite.ts',
+        file: 'src/core/log/storage/recovery/tail-rewrite.ts',
         find: `  bytes.set(kept);`,
         replace: `  bytes.set(new Uint8Array(kept.buffer, kept.byteOffset).subarray(0, bytes.length));`,
       },
@@ -164,14 +164,14 @@ export const DISK_MUTANTS: readonly Mutant[] = [
       'the simulated disk sits above the system calls, where writes are complete or fail',
     edits: [
       {
-        file: 'src/core/io/platform/node/write-fully.ts',
+        file: 'src/core/base/platform/node/write-fully.ts',
         find: `if (from + written >= bytes.length) {`,
         replace: `if (written > 0) {`,
       },
     ],
     async kill(load) {
       const { writeFully } = await load<typeof WriteFully>(
-        'src/core/io/platform/node/write-fully.ts',
+        'src/core/base/platform/node/write-fully.ts',
       );
       const written: number[] = [];
       const bytes = Uint8Array.from([1, 2, 3, 4, 5]);
@@ -202,8 +202,8 @@ export const DISK_MUTANTS: readonly Mutant[] = [
       },
       {
         file: RECOVERY,
-        find: `import { logPathOf } from '../directory/data-directory.js';`,
-        replace: `import { logPathOf, startAnew } from '../directory/data-directory.js';`,
+        find: `import { logPathOf } from '../directory/data-directory.ts';`,
+        replace: `import { logPathOf, startAnew } from '../directory/data-directory.ts';`,
       },
       {
         file: DATA_DIRECTORY,
@@ -233,7 +233,7 @@ function drawIdentity(`,
     takenFrom: 'P0',
     edits: [
       {
-        file: 'src/core/io/storage/log/flush-queue.ts',
+        file: 'src/core/log/storage/log/flush-queue.ts',
         find: `this.#options.writer.append(drafts, (error) => this.#ended(error, last.position));`,
         replace: `this.#options.writer.append(drafts, (error) => this.#ended(error, this.#lastPosition));`,
       },

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Simulator from '../../../src/core/services/gateway-simulator/index.ts';
+import type * as Simulator from '../../../src/lab/gateway-simulator/index.ts';
 import type { Mutant } from '../mutant.ts';
 
-const LEARNER = 'src/core/logic/omnipaxos/roles/learner.ts';
-const FETCHER = 'src/core/runtime/replica/snapshot/snapshot-fetcher.ts';
+const LEARNER = 'src/core/log/omnipaxos/roles/learner.ts';
+const FETCHER = 'src/core/node/replica/snapshot/snapshot-fetcher.ts';
 const features = ['distant-host'] as const;
 /** In both seeds, the link has 2 Mbit/s and two members are behind it. */
 const JOINS_BY_SNAPSHOT = 17_002n;
@@ -19,9 +19,7 @@ function noticedBy(seed: bigint): Pick<Mutant, 'features' | 'kill'> {
   return {
     features,
     async kill(load) {
-      const { simulateSeed } = await load<typeof Simulator>(
-        'src/core/services/gateway-simulator/index.ts',
-      );
+      const { simulateSeed } = await load<typeof Simulator>('src/lab/gateway-simulator/index.ts');
       const known = runs.get(simulateSeed) ?? new Map<bigint, ReturnType<typeof simulateSeed>>();
       const run = known.get(seed) ?? simulateSeed({ seed, features });
       runs.set(simulateSeed, known.set(seed, run));
@@ -37,7 +35,7 @@ export const DISTANT_HOST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'happn #158',
     edits: [
       {
-        file: 'src/core/io/transport/receipts.ts',
+        file: 'src/core/transport/receipts.ts',
         find: 'this.#sentAtMs = nowMs;',
         replace: 'return false;',
       },
@@ -74,7 +72,7 @@ export const DISTANT_HOST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'R14',
     edits: [
       {
-        file: 'src/core/runtime/client/archive-calls.ts',
+        file: 'src/core/client/archive-calls.ts',
         find: '{ isTransfer: true }',
         replace: '{}',
       },
@@ -87,7 +85,7 @@ export const DISTANT_HOST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'G98',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/requests/read-window.ts',
+        file: 'src/features/redis/gateway/requests/read-window.ts',
         find: 'this.#limitsUntilMs = nowMs + LAPSE_MS + this.#backlogMs();',
         replace: 'this.#limitsUntilMs = nowMs;',
       },

@@ -2,19 +2,19 @@
 
 import assert from 'node:assert/strict';
 
-import type { ClientRequestBody } from '../../../src/core/logic/wire/client-messages.ts';
-import type * as WorldModule from '../../runtime/replica/downtime-world.ts';
-import { batchOf } from '../../runtime/replica/redis-world.ts';
+import type { ClientRequestBody } from '../../../src/core/store/wire/client-messages.ts';
+import type * as WorldModule from '../../core/node/replica/downtime-world.ts';
+import { batchOf } from '../../features/redis/replica/redis-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const DOWNTIME = 'src/core/runtime/replica/time/downtime.ts';
-const LAST_READING = 'src/core/runtime/replica/time/last-reading.ts';
-const LOG_CLOCK = 'src/core/runtime/replica/time/log-clock.ts';
-const SWEEPER = 'src/core/runtime/replica/requests/sweeper.ts';
+const DOWNTIME = 'src/core/node/replica/time/downtime.ts';
+const LAST_READING = 'src/core/node/replica/time/last-reading.ts';
+const LOG_CLOCK = 'src/core/node/replica/time/log-clock.ts';
+const SWEEPER = 'src/core/node/replica/requests/sweeper.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
   const { DowntimeWorld } = await load<typeof WorldModule>(
-    'test/runtime/replica/downtime-world.ts',
+    'test/core/node/replica/downtime-world.ts',
   );
   return new DowntimeWorld();
 }

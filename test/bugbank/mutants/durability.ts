@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 
 import type * as MembershipModule from '../../../src/core/base/membership.ts';
-import type { PromiseMessage } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { PromiseMessage } from '../../../src/core/log/omnipaxos/model/messages.ts';
 import type { Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const WAITS_FOR = 'src/core/logic/omnipaxos/model/waits-for.ts';
+const WAITS_FOR = 'src/core/log/omnipaxos/model/waits-for.ts';
 
 export const DURABILITY_MUTANTS: readonly Mutant[] = [
   {
@@ -59,7 +59,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd #14370',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `this.#context.log.append(entries, this.#context.log.decidedIdx);`,
         replace: `this.#context.log.append(entries, this.#context.log.decidedIdx);
     this.handleAccepted(this.#context.pid, this.ballot, this.#context.log.acceptedIdx);`,
@@ -83,7 +83,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'P4: between them stands a log under a round it was not accepted in',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/log/omnipaxos/log/replicated-log.ts',
         find: `    this.#submit([
       { kind: 'appendOnPrefix', fromIdx: sync.cutIdx, entries: sync.entries },
       { kind: 'setAcceptedRound', ballot: round },`,
@@ -111,7 +111,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
       'the storage clamps a decided index to the stored entries (P6), so the bug has no effect',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/log/omnipaxos/log/replicated-log.ts',
         find: `this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }, this.#decidedOperation()]);`,
         replace: `this.#submit([this.#decidedOperation()]);
     this.#submit([{ kind: 'appendOnPrefix', fromIdx, entries }]);`,
@@ -137,7 +137,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
       'not found in 500 seeds: it needs a crash between two chunks, and a leader that then trusts the first',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `const endIdx = Math.max(firstIdx, this.#adopted.length);`,
         replace: `const endIdx = Math.min(firstIdx + 1, Math.max(firstIdx, this.#adopted.length));`,
       },
@@ -165,7 +165,7 @@ export const DURABILITY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'P0: who wrote nothing still waits for what others wrote',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/outbox.ts',
+        file: 'src/core/log/omnipaxos/roles/outbox.ts',
         find: `const after = this.#positionOf(WAITS_FOR[body.kind]);`,
         replace: `const isRepeated = this.#held.some(({ message }) => message.body.kind === 'promise');
     const after = isRepeated ? 0 : this.#positionOf(WAITS_FOR[body.kind]);`,

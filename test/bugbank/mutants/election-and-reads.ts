@@ -8,8 +8,8 @@ import type * as ClusterModule from '../../support/cluster.ts';
 import type { Load, Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
-const READS = 'src/core/logic/omnipaxos/roles/reads.ts';
+const PARTICIPANT = 'src/core/log/omnipaxos/roles/participant.ts';
+const READS = 'src/core/log/omnipaxos/roles/reads.ts';
 
 /** A leader that adopted two entries which no quorum has accepted under it yet. */
 async function assertReadWaitsForReadiness(load: Load): Promise<void> {
@@ -54,7 +54,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnipaxos issue #1',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/heartbeats.ts',
+        file: 'src/core/log/omnipaxos/roles/heartbeats.ts',
         find: `ballot: election.ballot,`,
         replace: `ballot: election.followed.n > election.ballot.n ? election.followed : election.ballot,`,
       },
@@ -75,7 +75,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'Q4; etcd-io/raft guards it',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `return this.#isReady;`,
         replace: `return this.#phase === 'accept';`,
       },
@@ -90,7 +90,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnipaxos, util.rs quorums',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `if (!members.isPrepareQuorum(promiseCount)) return;`,
         replace: `if (!members.isAcceptQuorum(promiseCount)) return;`,
       },
@@ -123,7 +123,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     }`,
       },
       {
-        file: 'src/core/logic/omnipaxos/roles/leader-reads.ts',
+        file: 'src/core/log/omnipaxos/roles/leader-reads.ts',
         find: `  resend(): void {`,
         replace: `  heard(from: Pid): void {
     this.#rounds.confirm(from, this.#rounds.openRound ?? 0);
@@ -164,7 +164,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Q7',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader-reads.ts',
+        file: 'src/core/log/omnipaxos/roles/leader-reads.ts',
         find: 'if (this.hasUnaskedPeers) this.resend();',
         replace: '',
       },
@@ -208,7 +208,7 @@ export const ELECTION_AND_READ_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'only users of the library change a priority',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader-election.ts',
+        file: 'src/core/log/omnipaxos/roles/leader-election.ts',
         find: 'this.#largestSeenN) + 1);',
         replace: 'this.#largestSeenN) + (this.priority > this.#ballot.priority ? 0 : 1));',
       },

@@ -2,15 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import type * as SnapshotsModule from '../../../src/core/runtime/replica/snapshot/snapshots.ts';
-import type * as CacheWorldModule from '../../runtime/replica/cache-world.ts';
+import type * as SnapshotsModule from '../../../src/core/node/replica/snapshot/snapshots.ts';
+import type * as CacheWorldModule from '../../features/redis/replica/cache-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const PAGE = 'x'.repeat(900);
 
 /** Returns a full store with two pages in database 1, which have a TTL. */
 async function fullCacheOf(load: Load) {
-  const { CacheWorld } = await load<typeof CacheWorldModule>('test/runtime/replica/cache-world.ts');
+  const { CacheWorld } = await load<typeof CacheWorldModule>(
+    'test/features/redis/replica/cache-world.ts',
+  );
   const world = new CacheWorld({}, 1);
   world.setPolicy('volatile-random', 1, 2_500);
   world.run(1, `SET a ${PAGE} EX 100`, `SET b ${PAGE} EX 100`);
@@ -24,7 +26,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G36',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/eviction/victims.ts',
+        file: 'src/features/redis/engine/eviction/victims.ts',
         find: 'if (expiry === NO_EXPIRY && isVolatile(policies.get(db)!)) return undefined;',
         replace: '',
       },
@@ -43,7 +45,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G37',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/eviction/round-evictor.ts',
+        file: 'src/features/redis/engine/eviction/round-evictor.ts',
         find: 'if (victim === undefined) return false;',
         replace: 'if (victim === undefined) break;',
       },
@@ -61,7 +63,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G73',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/space-check.ts',
+        file: 'src/features/redis/engine/execution/space-check.ts',
         find: "if (freeSpace.awaitsSnapshot === true) throw new Postponed('needsMemory');",
         replace: '',
       },
@@ -69,7 +71,7 @@ export const EVICTION_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'its snapshots keep too little to strain a node',
     async kill(load) {
       const { Snapshots } = await load<typeof SnapshotsModule>(
-        'src/core/runtime/replica/snapshot/snapshots.ts',
+        'src/core/node/replica/snapshot/snapshots.ts',
       );
       const world = await fullCacheOf(load);
       const session = world.newSession();

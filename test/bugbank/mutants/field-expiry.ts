@@ -1,12 +1,12 @@
 /** Mutants of the expiry of hash fields. */
 
-import type * as Scenarios from '../../runtime/replica/field-expiry-scenarios.ts';
+import type * as Scenarios from '../../features/redis/replica/field-expiry-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const features = ['redis'] as const;
 
 const scenario = (name: keyof typeof Scenarios) => async (load: Load) =>
-  (await load<typeof Scenarios>('test/runtime/replica/field-expiry-scenarios.ts'))[name]();
+  (await load<typeof Scenarios>('test/features/redis/replica/field-expiry-scenarios.ts'))[name]();
 
 export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
   {
@@ -15,7 +15,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V19',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/database.ts',
+        file: 'src/core/store/kv/redis/database.ts',
         find: 'field, expiry: nowMs - expiry',
         replace: 'field, expiry: -expiry',
       },
@@ -29,7 +29,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V19',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/collections/hash.ts',
+        file: 'src/core/store/kv/redis/collections/hash.ts',
         find: 'this.#expiries !== undefined || lifetime !== ENDLESS',
         replace: 'lifetime !== ENDLESS || value === undefined',
       },
@@ -43,7 +43,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V19',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/unit-context.ts',
+        file: 'src/features/redis/engine/execution/unit-context.ts',
         find: 'this.removeOverdue(db.index, key, expiry);',
         replace: '',
       },
@@ -57,7 +57,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G59',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/collections/hash.ts',
+        file: 'src/core/store/kv/redis/collections/hash.ts',
         find: 'if (expiries?.endedCount)',
         replace: 'if (false)',
       },
@@ -71,7 +71,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G59',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/collections/field-expiries.ts',
+        file: 'src/core/store/kv/redis/collections/field-expiries.ts',
         find: 'Math.max(expiry, this.#endedBeforeMs)',
         replace: 'expiry',
       },
@@ -85,7 +85,7 @@ export const FIELD_EXPIRY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G59',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/collections/hash.ts',
+        file: 'src/core/store/kv/redis/collections/hash.ts',
         find: 'if (this.#expiries?.hasEnded(field) === true) return undefined;',
         replace: '',
       },

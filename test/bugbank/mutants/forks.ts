@@ -1,12 +1,12 @@
 /** Mutants of the comparison of logs, which keeps servers apart after a restore from copies (P14). */
 
-import type * as Forks from '../../logic/omnipaxos/forks.ts';
+import type * as Forks from '../../core/log/omnipaxos/forks.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const GUARD = 'src/core/logic/omnipaxos/roles/fork-guard.ts';
+const GUARD = 'src/core/log/omnipaxos/roles/fork-guard.ts';
 const COMMON = { takenFrom: 'rule P14', features: ['restored-copies'] } as const;
 
-const forksOf = (load: Load) => load<typeof Forks>('test/logic/omnipaxos/forks.ts');
+const forksOf = (load: Load) => load<typeof Forks>('test/core/log/omnipaxos/forks.ts');
 
 export const FORK_MUTANTS: readonly Mutant[] = [
   {

@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict';
 
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type * as LocalRedisModule from '../../features/redis/engine/local-redis.ts';
+import type * as RedisWorldModule from '../../features/redis/replica/redis-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const RESERVE = 'src/core/logic/redis-commands/space/reserve.ts';
+const RESERVE = 'src/features/redis/engine/space/reserve.ts';
 const NO_WORKERS = 'no simulated client records the elements that it pops';
 
 /** Returns a function that runs a command in a store whose reserve has 1 MiB. */
 async function fullStoreOf(load: Load, elements: readonly string[]) {
   const { RedisWorld, repliesOf } = await load<typeof RedisWorldModule>(
-    'test/runtime/replica/redis-world.ts',
+    'test/features/redis/replica/redis-world.ts',
   );
   const world = new RedisWorld({}, 1);
   for (const element of elements) world.write(`RPUSH jobs ${element}`);
@@ -27,7 +27,7 @@ export const FULL_STORE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule V16',
     edits: [
       {
-        file: 'src/core/logic/kv/store.ts',
+        file: 'src/core/store/kv/store.ts',
         find: 'if (unixMs > 0 || this.#rows.unixTimeCount > 0)',
         replace: 'if (unixMs > 0)',
       },
@@ -35,7 +35,7 @@ export const FULL_STORE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'simulated clients read no absolute times',
     async kill(load) {
       const { LocalRedis } = await load<typeof LocalRedisModule>(
-        'test/logic/redis-commands/local-redis.ts',
+        'test/features/redis/engine/local-redis.ts',
       );
       const redis = new LocalRedis();
       redis.run('SET', 'a', '1', 'PXAT', String(redis.wallMs + 9_000));
@@ -80,7 +80,7 @@ export const FULL_STORE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G26',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/space-limits.ts',
+        file: 'src/features/redis/replica/space-limits.ts',
         find: 'else if (limitBytes !== this.#limitBytes) {',
         replace: 'else {',
       },

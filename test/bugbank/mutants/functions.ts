@@ -1,18 +1,18 @@
 /** Mutants of Redis functions. */
 
-import type * as Scenarios from '../../logic/redis-commands/function-scenarios.ts';
-import type * as Variables from '../../runtime/replica/variable-scenarios.ts';
+import type * as Scenarios from '../../features/redis/engine/function-scenarios.ts';
+import type * as Variables from '../../features/redis/replica/variable-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const scenario =
   (name: 'runsPrivateCodeOnlyForItsOwner' | 'keepsNothingOfADiscardedCall') => async (load: Load) =>
-    (await load<typeof Scenarios>('test/logic/redis-commands/function-scenarios.ts'))[name]();
+    (await load<typeof Scenarios>('test/features/redis/engine/function-scenarios.ts'))[name]();
 
 const withVariables = (run: (scenarios: typeof Variables) => void) => async (load: Load) =>
-  run(await load<typeof Variables>('test/runtime/replica/variable-scenarios.ts'));
+  run(await load<typeof Variables>('test/features/redis/replica/variable-scenarios.ts'));
 
-const KEPT_STATE = 'src/core/logic/redis-commands/scripting/kept-state.ts';
-const TURNS = 'src/core/logic/redis-commands/scripting/turns.ts';
+const KEPT_STATE = 'src/features/redis/engine/scripting/kept-state.ts';
+const TURNS = 'src/features/redis/engine/scripting/turns.ts';
 
 export const FUNCTION_MUTANTS: readonly Mutant[] = [
   {
@@ -21,7 +21,7 @@ export const FUNCTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G62',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/model/rights.ts',
+        file: 'src/features/redis/engine/model/rights.ts',
         find: 'db !== undefined || isFlushDenied === true',
         replace: 'db !== undefined',
       },
@@ -35,7 +35,7 @@ export const FUNCTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G63',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/batch-executor.ts',
+        file: 'src/features/redis/engine/execution/batch-executor.ts',
         find: 'this.#kept.rewind(keptMark);',
         replace: '',
       },
@@ -79,7 +79,7 @@ export const FUNCTION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G63',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/batch-runner.ts',
+        file: 'src/features/redis/replica/batch-runner.ts',
         find: 'if (!stateMachine.hasParts) this.#visibleIdx',
         replace: 'this.#visibleIdx',
       },

@@ -4,18 +4,18 @@ import assert from 'node:assert/strict';
 
 import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
 import type * as Errors from '../../../src/core/base/errors.ts';
-import type * as EmptyPops from '../../services/redis-gateway/empty-pop-scenarios.ts';
-import type * as Simulated from '../../services/redis-gateway/simulated-gateway.ts';
+import type * as EmptyPops from '../../features/redis/gateway/empty-pop-scenarios.ts';
+import type * as Simulated from '../../features/redis/gateway/simulated-gateway.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SHOWN = 'no seed with gateways has shown it';
 
 const emptyPopsOf = (load: Load) =>
-  load<typeof EmptyPops>('test/services/redis-gateway/empty-pop-scenarios.ts');
+  load<typeof EmptyPops>('test/features/redis/gateway/empty-pop-scenarios.ts');
 
 async function gatewayOf(load: Load) {
   const { SimulatedCluster } = await load<typeof Simulated>(
-    'test/services/redis-gateway/simulated-gateway.ts',
+    'test/features/redis/gateway/simulated-gateway.ts',
   );
   const cluster = new SimulatedCluster('mutants');
   return { cluster, gateway: cluster.startGateway() };
@@ -39,7 +39,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G30',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/requests/failures.ts',
+        file: 'src/features/redis/gateway/requests/failures.ts',
         find: "return code === 'OMNIKV_TIMEOUT' || code",
         replace: 'return code',
       },
@@ -53,7 +53,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G31',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/requests/outage-policy.ts',
+        file: 'src/features/redis/gateway/requests/outage-policy.ts',
         find: 'if (commands.some(isWorkerCommand)) return true;',
         replace: '',
       },
@@ -69,7 +69,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G32',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/commands/pattern-count.ts',
+        file: 'src/features/redis/engine/commands/pattern-count.ts',
         find: 'if (error !== EXHAUSTED) throw error;',
         replace: 'context.charge(Number.MAX_SAFE_INTEGER);',
       },
@@ -89,7 +89,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G56',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/unit-context.ts',
+        file: 'src/features/redis/engine/execution/unit-context.ts',
         find: "if (mode !== 'round') throw new DiscardError(WOULD_WRITE);",
         replace: '',
       },
@@ -103,7 +103,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G56',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/line.ts',
+        file: 'src/features/redis/gateway/events/line.ts',
         find: 'if (!this.#isSorted)',
         replace: 'if (false)',
       },
@@ -117,7 +117,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G6',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/gateway/gateway-connection.ts',
+        file: 'src/features/redis/gateway/gateway/gateway-connection.ts',
         find: 'this.#pipeline.hasWriteInDoubt',
         replace: 'false',
       },

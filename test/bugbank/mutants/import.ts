@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type * as ImportModule from '../../tools/import/local-import.ts';
+import type * as ImportModule from '../../features/transfer/import/local-import.ts';
 import type { Mutant } from '../mutant.ts';
 
-const IMPORT = 'test/tools/import/local-import.ts';
+const IMPORT = 'test/features/transfer/import/local-import.ts';
 const UNSEEN = 'its clients run no plain import';
 
 export const IMPORT_MUTANTS: readonly Mutant[] = [
@@ -15,7 +15,7 @@ export const IMPORT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G52',
     edits: [
       {
-        file: 'src/core/tools/import/key-writer.ts',
+        file: 'src/features/transfer/import/key-writer.ts',
         find: 'this.#options.stage === undefined',
         replace: 'false',
       },
@@ -33,7 +33,11 @@ export const IMPORT_MUTANTS: readonly Mutant[] = [
     title: 'an import publishes a draft whose first parts were flushed',
     takenFrom: 'rule G52',
     edits: [
-      { file: 'src/core/tools/import/key-draft.ts', find: "renewal.push('XX');", replace: '' },
+      {
+        file: 'src/features/transfer/import/key-draft.ts',
+        find: "renewal.push('XX');",
+        replace: '',
+      },
     ],
     unseenBySimulator: UNSEEN,
     async kill(load) {

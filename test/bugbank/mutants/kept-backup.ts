@@ -1,13 +1,15 @@
 /** Mutants of the archiver that `--backup` keeps running. */
 
-import type * as Stories from '../../tools/archive/kept-backup-stories.ts';
+import type * as Stories from '../../features/backup/archive/kept-backup-stories.ts';
 import type { Mutant } from '../mutant.ts';
 
 const NO_PROCESS = 'it has neither the process of --backup nor its supervisor';
 
 function story(name: keyof typeof Stories): Mutant['kill'] {
   return async (load) => {
-    const stories = await load<typeof Stories>('test/tools/archive/kept-backup-stories.ts');
+    const stories = await load<typeof Stories>(
+      'test/features/backup/archive/kept-backup-stories.ts',
+    );
     await stories[name]();
   };
 }
@@ -19,7 +21,7 @@ export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y64',
     edits: [
       {
-        file: 'src/core/management/cluster/archiver/archiver-supervisor.ts',
+        file: 'src/features/backup/cluster/archiver-supervisor.ts',
         find: 'onError(error);',
         replace: 'throw error;',
       },
@@ -33,7 +35,7 @@ export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y65',
     edits: [
       {
-        file: 'src/core/tools/archive/write/archiver.ts',
+        file: 'src/features/backup/archive/write/archiver.ts',
         find: '?? -Infinity) >= atMs',
         replace: '?? -Infinity) >= 0',
       },
@@ -47,7 +49,7 @@ export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y66',
     edits: [
       {
-        file: 'src/core/services/archiver/archive-keeper.ts',
+        file: 'src/features/backup/archiver/archive-keeper.ts',
         find: 'while (!(await this.#hasQuorum()))',
         replace: 'while (false)',
       },
@@ -61,7 +63,7 @@ export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y65',
     edits: [
       {
-        file: 'src/core/tools/archive/write/archiver.ts',
+        file: 'src/features/backup/archive/write/archiver.ts',
         find: '?? -Infinity) < stoppedAtMs',
         replace: '?? -Infinity) < 0',
       },
@@ -75,7 +77,7 @@ export const KEPT_BACKUP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y65',
     edits: [
       {
-        file: 'src/core/tools/archive/write/log-copier.ts',
+        file: 'src/features/backup/archive/write/log-copier.ts',
         find: 'this.caughtUpAtMs = this.#leaderAskedAtMs',
         replace: 'this.caughtUpAtMs = askedAtMs',
       },

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 
-import type * as CodecModule from '../../../src/core/logic/kv/operations/command-codec.ts';
-import type * as Stories from '../../io/storage/flush-stories.ts';
-import type * as WorldModule from '../../runtime/replica/redis-world.ts';
+import type * as CodecModule from '../../../src/core/store/kv/operations/command-codec.ts';
+import type * as Stories from '../../core/log/storage/flush-stories.ts';
+import type * as WorldModule from '../../features/redis/replica/redis-world.ts';
 import type * as RunModule from '../../support/kept-run.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const RUN = 'test/support/kept-run.ts';
-const STORIES = 'test/io/storage/flush-stories.ts';
-const WORLD = 'test/runtime/replica/redis-world.ts';
+const STORIES = 'test/core/log/storage/flush-stories.ts';
+const WORLD = 'test/features/redis/replica/redis-world.ts';
 
 export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
   {
@@ -19,7 +19,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule D45',
     edits: [
       {
-        file: 'src/core/io/storage/kept/decided-page.ts',
+        file: 'src/core/log/storage/kept/decided-page.ts',
         find: 'this.resumesAtIdx = operation.snapshotIdx;',
         replace: '',
       },
@@ -39,7 +39,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y2',
     edits: [
       {
-        file: 'src/core/io/storage/kept/kept-segments.ts',
+        file: 'src/core/log/storage/kept/kept-segments.ts',
         find: '[...options.found]',
         replace: '[]',
       },
@@ -60,7 +60,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule D46',
     edits: [
       {
-        file: 'src/core/io/storage/directory/disk-reserve.ts',
+        file: 'src/core/log/storage/directory/disk-reserve.ts',
         find: 'result + kept.sizeBytes',
         replace: 'result',
       },
@@ -80,7 +80,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y12',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/unit-context.ts',
+        file: 'src/features/redis/engine/execution/unit-context.ts',
         find: 'if (this.followsEffects)',
         replace: 'if (false)',
       },
@@ -97,7 +97,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y1',
     edits: [
       {
-        file: 'src/core/runtime/replica/time/stamps.ts',
+        file: 'src/core/node/replica/time/stamps.ts',
         find: 'wallMs: readMs }',
         replace: 'wallMs: Math.max(readMs, this.#options.stateMachine.stampMs) }',
       },
@@ -110,7 +110,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     title: 'a restart removes the snapshot before a flush',
     takenFrom: 'rule Y50',
     edits: [
-      { file: 'src/core/io/storage/open-data.ts', find: ' && !kept.includes(file)', replace: '' },
+      { file: 'src/core/log/storage/open-data.ts', find: ' && !kept.includes(file)', replace: '' },
     ],
     features: ['flushes'],
     kill: async (load) => (await load<typeof Stories>(STORIES)).survivesRestart(),
@@ -121,7 +121,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y52',
     edits: [
       {
-        file: 'src/core/io/storage/kept/undo-files.ts',
+        file: 'src/core/log/storage/kept/undo-files.ts',
         find: 'this.#record.skipTo(snapshotIdx);',
         replace: '',
       },
@@ -135,7 +135,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y51',
     edits: [
       {
-        file: 'src/core/io/storage/kept/plan-undo-files.ts',
+        file: 'src/core/log/storage/kept/plan-undo-files.ts',
         find: 'this.#totalBytes + sizeBytes > diskBytes',
         replace: 'false',
       },
@@ -149,7 +149,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y53',
     edits: [
       {
-        file: 'src/core/io/storage/kept/undo-files.ts',
+        file: 'src/core/log/storage/kept/undo-files.ts',
         find: ' && change.index >= forgottenIdx()',
         replace: '',
       },
@@ -163,7 +163,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
 async function stampsOfFallingClock(load: Load): Promise<number[]> {
   const { RedisWorld } = await load<typeof WorldModule>(WORLD);
   const { decodeCommand } = await load<typeof CodecModule>(
-    'src/core/logic/kv/operations/command-codec.ts',
+    'src/core/store/kv/operations/command-codec.ts',
   );
   let wallMs = 9_000;
   const world = new RedisWorld({ wallMs: () => wallMs });

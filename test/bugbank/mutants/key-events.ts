@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Simulated from '../../services/redis-gateway/simulated-gateway.ts';
+import type * as Simulated from '../../features/redis/gateway/simulated-gateway.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SIMULATED = 'no simulated client uses notifications or tracking';
 
 async function gatewayOf(load: Load) {
   const { SimulatedCluster } = await load<typeof Simulated>(
-    'test/services/redis-gateway/simulated-gateway.ts',
+    'test/features/redis/gateway/simulated-gateway.ts',
   );
   const cluster = new SimulatedCluster('mutants');
   return { cluster, gateway: cluster.startGateway() };
@@ -45,7 +45,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G34',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/events/subscriptions.ts',
+        file: 'src/features/redis/gateway/events/subscriptions.ts',
         find: 'mayWatch(login, db, key)',
         replace: 'true',
       },
@@ -67,7 +67,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G35',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/tracking/tracking.ts',
+        file: 'src/features/redis/gateway/tracking/tracking.ts',
         find: 'if (this.#mayHaveChanged(key, sinceIdx))',
         replace: 'if (false)',
       },
@@ -81,7 +81,7 @@ export const KEY_EVENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G35',
     edits: [
       {
-        file: 'src/core/services/redis-gateway/tracking/tracking.ts',
+        file: 'src/features/redis/gateway/tracking/tracking.ts',
         find: 'isBroadcast && !this.#listensTo(cache, key)',
         replace: 'isBroadcast',
       },

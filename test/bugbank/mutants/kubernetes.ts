@@ -6,7 +6,7 @@ import type * as EnrollingMemberModule from '../../support/enrolling-member.ts';
 import type * as FakeKubernetesModule from '../../support/fake-kubernetes.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const UPDATE = 'src/core/tools/kubernetes/update-pods.ts';
+const UPDATE = 'src/features/hosts/kubernetes/update-pods.ts';
 const NO_KUBERNETES = 'the simulator has no pods';
 
 const loadKubernetes = (load: Load) =>
@@ -19,7 +19,7 @@ export const KUBERNETES_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N61',
     edits: [
       {
-        file: 'src/core/runtime/server/access/enrolment-service.ts',
+        file: 'src/features/hosts/access/enrolment-service.ts',
         find: '    if (users.some((user) => user.name === name)) {',
         replace:
           "    if (users.length > 0) await requests.change({ kind: 'revoke', name });\n    if (false) {",

@@ -1,14 +1,14 @@
 /** Mutants of the Redis commands that span several entries (G20 to G22). */
 
-import type * as Scenarios from '../../runtime/replica/large-command-scenarios.ts';
+import type * as Scenarios from '../../features/redis/replica/large-command-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
-const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';
+const STATE_MACHINE = 'src/core/store/kv/kv-state-machine.ts';
+const ROUNDS = 'src/features/redis/replica/rounds.ts';
 const features = ['redis', 'parts'] as const;
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/runtime/replica/large-command-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/replica/large-command-scenarios.ts');
 
 export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
   {
@@ -45,12 +45,12 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G21',
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/reader.ts',
+        file: 'src/core/node/replica/requests/reader.ts',
         find: ' && this.#options.stateMachine.isReadable;',
         replace: ';',
       },
       {
-        file: 'src/core/runtime/replica/replica-parts.ts',
+        file: 'src/core/node/replica/replica-parts.ts',
         find: ' && this.options.stateMachine.isReadable;',
         replace: ';',
       },
@@ -64,12 +64,12 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G22',
     edits: [
       {
-        file: 'src/core/runtime/replica/snapshot/snapshotter.ts',
+        file: 'src/core/node/replica/snapshot/snapshotter.ts',
         find: ' || this.#options.stateMachine.hasParts',
         replace: '',
       },
       {
-        file: 'src/core/runtime/replica/snapshot/snapshotter.ts',
+        file: 'src/core/node/replica/snapshot/snapshotter.ts',
         find: 'stateMachine.hasParts || ',
         replace: '',
       },
@@ -91,7 +91,7 @@ export const LARGE_COMMAND_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules G18 and G20',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/large-write.ts',
+        file: 'src/features/redis/replica/large-write.ts',
         find: 'resultsAt(index,',
         replace: 'resultsAt(this.#options.index,',
       },

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Rescue from '../../../src/core/entry-points/library/rescue.ts';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
-import type * as Networks from '../../entry-points/library/network.ts';
+import type * as Rescue from '../../../src/core/log/library/rescue.ts';
+import type { MessageBody } from '../../../src/core/log/omnipaxos/model/messages.ts';
+import type * as Networks from '../../core/log/library/network.ts';
 import type { StepNode } from '../../support/step-node.ts';
 import type { Load, Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const FOUNDING = 'src/core/logic/omnipaxos/roles/founding.ts';
-const RESCUE = 'src/core/entry-points/library/rescue.ts';
-const NETWORK = 'test/entry-points/library/network.ts';
+const FOUNDING = 'src/core/log/omnipaxos/roles/founding.ts';
+const RESCUE = 'src/core/log/library/rescue.ts';
+const NETWORK = 'test/core/log/library/network.ts';
 const LIBRARY = { protocol: { library: {} } };
 const unseenBySimulator =
   'the simulator runs nodes, which have neither this founding nor this option';
@@ -70,7 +70,7 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
     takenFrom: 'Z26',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/log/omnipaxos/log/replicated-log.ts',
         find: `this.#submit([{ kind: 'setDecidedRound', ballot: this.#decidedRound }]);`,
         replace: '',
       },
@@ -161,9 +161,7 @@ export const LOG_FOUNDING_MUTANTS: readonly Mutant[] = [
     id: 1916,
     title: 'an emptied server leads with the promises that its earlier run got',
     takenFrom: 'Z19',
-    edits: [
-      { file: 'src/core/entry-points/library/peer-filter.ts', find: `'promise',`, replace: '' },
-    ],
+    edits: [{ file: 'src/core/log/library/peer-filter.ts', find: `'promise',`, replace: '' }],
     unseenBySimulator,
     async kill(load) {
       const { Network, THREE } = await load<typeof Networks>(NETWORK);

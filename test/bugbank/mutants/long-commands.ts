@@ -2,17 +2,19 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type * as RedisWorldModule from '../../features/redis/replica/redis-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const BUSY_PERIODS = 'src/core/runtime/replica/time/busy-periods.ts';
+const BUSY_PERIODS = 'src/core/node/replica/time/busy-periods.ts';
 /** This script needs a little more than a trial's work. */
 const LONG = "EVAL return#string.rep('x',2e7) 0";
 const SHORT_NOTICES =
   'the simulator lowers work_limit, so its notices end within its liveness bound';
 
 async function worldOf(load: Load) {
-  const { RedisWorld } = await load<typeof RedisWorldModule>('test/runtime/replica/redis-world.ts');
+  const { RedisWorld } = await load<typeof RedisWorldModule>(
+    'test/features/redis/replica/redis-world.ts',
+  );
   const world = new RedisWorld();
   const { leader } = world;
   const followers = world.followers(leader);

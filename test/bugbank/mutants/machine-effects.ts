@@ -1,17 +1,17 @@
 /** Bugs in how the effects of a user's machine reach the log and the nodes. */
 
-import type * as Scenarios from '../../runtime/replica/effect-scenarios.ts';
+import type * as Scenarios from '../../features/machine/replica/effect-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const OUTCOMES = 'src/core/runtime/replica/outcomes';
-const APPLICATION = 'src/core/logic/machine/application/machine-application.ts';
+const OUTCOMES = 'src/features/machine/replica';
+const APPLICATION = 'src/features/machine/state/application/machine-application.ts';
 
 /** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
 export const NEEDS_RELEASES = "it takes the seeds of a user's machine with several releases";
 
 function scenario(name: keyof typeof Scenarios): Mutant['kill'] {
   return async (load: Load) =>
-    (await load<typeof Scenarios>('test/runtime/replica/effect-scenarios.ts'))[name]();
+    (await load<typeof Scenarios>('test/features/machine/replica/effect-scenarios.ts'))[name]();
 }
 
 export const MACHINE_EFFECT_MUTANTS: readonly Mutant[] = [

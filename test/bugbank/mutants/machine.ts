@@ -8,15 +8,15 @@ import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import type * as Config from '../../../src/core/io/config/cluster-layout.ts';
-import type * as NodeFileSystem from '../../../src/core/io/platform/node/node-file-system.ts';
-import type * as LinuxProcessesModule from '../../../src/core/io/platform/linux/processes.ts';
-import type * as SocketFileModule from '../../../src/core/io/platform/node/socket-file.ts';
-import type * as NodeStorage from '../../../src/core/runtime/server/node-storage.ts';
-import type * as SocketListener from '../../../src/core/io/transport/socket-listener.ts';
-import type * as UnixAddress from '../../../src/core/io/transport/unix-address.ts';
-import type * as FrameReaderModule from '../../../src/core/logic/wire/frame-reader.ts';
-import type * as Frame from '../../../src/core/logic/wire/frame.ts';
+import type * as Config from '../../../src/core/config/cluster-layout.ts';
+import type * as NodeFileSystem from '../../../src/core/base/platform/node/node-file-system.ts';
+import type * as LinuxProcessesModule from '../../../src/core/base/platform/linux/processes.ts';
+import type * as SocketFileModule from '../../../src/core/base/platform/node/socket-file.ts';
+import type * as NodeStorage from '../../../src/core/node/server/node-storage.ts';
+import type * as SocketListener from '../../../src/core/transport/socket-listener.ts';
+import type * as UnixAddress from '../../../src/core/transport/unix-address.ts';
+import type * as FrameReaderModule from '../../../src/core/store/wire/frame-reader.ts';
+import type * as Frame from '../../../src/core/store/wire/frame.ts';
 import type { Mutant } from '../mutant.ts';
 
 async function inDirectory(use: (directory: string) => Promise<void>): Promise<void> {
@@ -49,7 +49,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the simulator loses and damages bytes, but never a synced directory',
     edits: [
       {
-        file: 'src/core/runtime/server/node-storage.ts',
+        file: 'src/core/node/server/node-storage.ts',
         find: `const storage = await PersistentStorage.open<Uint8Array>({`,
         replace: `const openOrCreate = async (
     options: Parameters<typeof PersistentStorage.openOrCreate<Uint8Array>>[0],
@@ -59,11 +59,11 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     ],
     async kill(load) {
       const { openNodeStorage } = await load<typeof NodeStorage>(
-        'src/core/runtime/server/node-storage.ts',
+        'src/core/node/server/node-storage.ts',
       );
-      const { ClusterLayout } = await load<typeof Config>('src/core/io/config/cluster-layout.ts');
+      const { ClusterLayout } = await load<typeof Config>('src/core/config/cluster-layout.ts');
       const { nodeFileSystem: fileSystem } = await load<typeof NodeFileSystem>(
-        'src/core/io/platform/node/node-file-system.ts',
+        'src/core/base/platform/node/node-file-system.ts',
       );
       const silent = () => undefined;
       await inDirectory(async (directory) => {
@@ -86,17 +86,17 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the simulated network carries only what correct nodes send',
     edits: [
       {
-        file: 'src/core/logic/wire/frame-reader.ts',
+        file: 'src/core/store/wire/frame-reader.ts',
         find: `if (length > this.#maxBodyBytes) {`,
         replace: `if (length < 0) {`,
       },
     ],
     async kill(load) {
       const { FrameReader } = await load<typeof FrameReaderModule>(
-        'src/core/logic/wire/frame-reader.ts',
+        'src/core/store/wire/frame-reader.ts',
       );
       const { beginFrame, endFrame, FRAME_HEADER_BYTES, FRAME_KIND } = await load<typeof Frame>(
-        'src/core/logic/wire/frame.ts',
+        'src/core/store/wire/frame.ts',
       );
       const writer = beginFrame(1_001);
       writer.fixedBytes(new Uint8Array(1_001));
@@ -113,7 +113,7 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_SOCKETS,
     edits: [
       {
-        file: 'src/core/io/transport/socket-listener.ts',
+        file: 'src/core/transport/socket-listener.ts',
         find: `  if (errno === undefined) throw inUse(path);`,
         replace: `  if (errno === undefined) {
     files.remove(path);
@@ -123,10 +123,10 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     ],
     async kill(load) {
       const { listenAt } = await load<typeof SocketListener>(
-        'src/core/io/transport/socket-listener.ts',
+        'src/core/transport/socket-listener.ts',
       );
       const { nodeSocketFiles } = await load<typeof SocketFileModule>(
-        'src/core/io/platform/node/socket-file.ts',
+        'src/core/base/platform/node/socket-file.ts',
       );
       await inDirectory(async (directory) => {
         const path = join(directory, 'node1.sock');
@@ -150,14 +150,14 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_SOCKETS,
     edits: [
       {
-        file: 'src/core/io/transport/unix-address.ts',
+        file: 'src/core/transport/unix-address.ts',
         find: `  if (sizeBytes <= maxSocketPathBytes()) return;`,
         replace: `  if (path.length <= maxSocketPathBytes()) return;`,
       },
     ],
     async kill(load) {
       const { checkSocketPath } = await load<typeof UnixAddress>(
-        'src/core/io/transport/unix-address.ts',
+        'src/core/transport/unix-address.ts',
       );
       // 60 letters, 120 bytes.
       const path = `/${'ä'.repeat(60)}`;
@@ -171,14 +171,14 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: NO_SOCKETS,
     edits: [
       {
-        file: 'src/core/io/platform/linux/processes.ts',
+        file: 'src/core/base/platform/linux/processes.ts',
         find: `  if (stat?.startTime !== identity.startTime || stat.state === 'X') return undefined;`,
         replace: `  if (stat === undefined) return undefined;`,
       },
     ],
     async kill(load) {
       const { linuxProcesses } = await load<typeof LinuxProcessesModule>(
-        'src/core/io/platform/linux/processes.ts',
+        'src/core/base/platform/linux/processes.ts',
       );
       const identity = linuxProcesses.current();
       const dead = { ...identity, startTime: identity.startTime - 1 };

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 
 import type { Configuration } from '../../../src/core/base/membership.ts';
-import type { StopSign, StopSigns } from '../../../src/core/logic/omnipaxos/model/stop-sign.ts';
+import type { StopSign, StopSigns } from '../../../src/core/log/omnipaxos/model/stop-sign.ts';
 import type { Load, Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const CONFIGURATIONS = 'src/core/logic/omnipaxos/configurations.ts';
-const REPLICATED_LOG = 'src/core/logic/omnipaxos/log/replicated-log.ts';
+const CONFIGURATIONS = 'src/core/log/omnipaxos/configurations.ts';
+const REPLICATED_LOG = 'src/core/log/omnipaxos/log/replicated-log.ts';
 
 const NEXT: Configuration = {
   ...{ configurationId: 2, members: [2, 3], readQuorumSize: 2, writeQuorumSize: 2 },
@@ -34,7 +34,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'X10: nodes missed a configuration, and stayed behind for ever',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',
+        file: 'src/core/log/omnipaxos/roles/decided-transfer.ts',
         find: `const entries = stopSignAt < 0 ? chunk : chunk.slice(0, stopSignAt + 1);`,
         replace: `const entries = stopSignAt < 0 ? chunk : chunk.slice(0);`,
       },
@@ -75,7 +75,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'M9: one position got two values in 86 of 100 runs',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: 'return log.stopSign === undefined;',
         replace: 'return true;',
       },
@@ -119,7 +119,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       'not found in dozens of seeds: the newer promise must come with a snapshot that ends right before the stop sign',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader-election.ts',
+        file: 'src/core/log/omnipaxos/roles/leader-election.ts',
         find: `return promise.configurationId > this.#options.members.configurationId;`,
         replace: `return promise.configurationId > Infinity;`,
       },
@@ -162,7 +162,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       'not found in dozens of seeds: even with constant membership changes, only 2 of 3,000 runs of the bare protocol hit it',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/catch-up.ts',
+        file: 'src/core/log/omnipaxos/roles/catch-up.ts',
         find: `log.decide(Math.min(decidedIdx, log.acceptedIdx));`,
         replace: `log.decide(Math.min(decidedIdx, log.decidedIdx));`,
       },
@@ -186,7 +186,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       'not found in 197 seeds: two leaders must both see the end of one configuration as chosen, before any other server does',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `return this.#stopSignEndIdx !== undefined && chosenIdx >= this.#stopSignEndIdx;`,
         replace: `return this.#stopSignEndIdx !== undefined || chosenIdx >= 0;`,
       },
@@ -263,7 +263,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
       'not found in 119 seeds: every other route to the missing entries must be closed too',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',
+        file: 'src/core/log/omnipaxos/roles/decided-transfer.ts',
         find: `if (message.fromIdx > context.log.decidedIdx) requestDecided(context, from);`,
         replace: `if (message.fromIdx > context.log.decidedIdx) return;`,
       },
@@ -282,7 +282,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     takenFrom: 'M8: the removed nodes go, and one disk is left that has everything',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `    if (this.#isReady || chosenIdx < this.#adopted.length) return;
     if (!members.isAcceptQuorum(this.#acceptedIdxs.size)) return;`,
         replace: `    const isHeld = chosenIdx >= this.#adopted.length && members.isAcceptQuorum(this.#acceptedIdxs.size);

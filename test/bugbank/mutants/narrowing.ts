@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Plan from '../../../src/core/management/admin/members/abandon-plan.ts';
-import type * as Guard from '../../../src/core/runtime/server/abandonment.ts';
+import type * as Plan from '../../../src/core/admin/members/abandon-plan.ts';
+import type * as Guard from '../../../src/core/node/server/abandonment.ts';
 import { answersOf, fakeSurvivor, REQUEST } from '../../support/abandonment.ts';
 import { textStopSigns } from '../../support/changing-cluster.ts';
 import type { Load, Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const MEMBERS = 'src/core/logic/omnipaxos/model/members.ts';
-const NARROWING = 'src/core/logic/omnipaxos/narrowing.ts';
-const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
-const GUARD = 'src/core/runtime/server/abandonment.ts';
-const PLAN = 'src/core/management/admin/members/abandon-plan.ts';
+const MEMBERS = 'src/core/log/omnipaxos/model/members.ts';
+const NARROWING = 'src/core/log/omnipaxos/narrowing.ts';
+const PARTICIPANT = 'src/core/log/omnipaxos/roles/participant.ts';
+const GUARD = 'src/core/node/server/abandonment.ts';
+const PLAN = 'src/core/admin/members/abandon-plan.ts';
 const features = ['narrowing'] as const;
 
 /** Node 3 of four, which has accepted one entry and then narrowed to itself and node 4. */
@@ -91,7 +91,7 @@ export const NARROWING_MUTANTS: readonly Mutant[] = [
     takenFrom: 'M20: half of the members would acknowledge writes without a stored change',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: 'this.isLogOpen && !this.#context.members.isNarrowed',
         replace: 'this.isLogOpen',
       },

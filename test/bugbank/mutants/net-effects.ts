@@ -2,17 +2,19 @@
 
 import assert from 'node:assert/strict';
 
-import type * as CodecModule from '../../../src/core/logic/kv/redis/effect-codec.ts';
-import type * as ComparisonModule from '../../logic/redis-commands/net-comparison.ts';
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type * as CodecModule from '../../../src/core/store/kv/redis/effect-codec.ts';
+import type * as ComparisonModule from '../../features/redis/engine/net-comparison.ts';
+import type * as RedisWorldModule from '../../features/redis/replica/redis-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const EXECUTION = 'src/core/logic/redis-commands/execution';
+const EXECUTION = 'src/features/redis/engine/execution';
 const NET_EFFECTS = `${EXECUTION}/net-effects.ts`;
 const features = ['redis', 'parts'] as const;
 
 async function compare(load: Load): Promise<void> {
-  const module = await load<typeof ComparisonModule>('test/logic/redis-commands/net-comparison.ts');
+  const module = await load<typeof ComparisonModule>(
+    'test/features/redis/engine/net-comparison.ts',
+  );
   module.compareWithSingleEdits(1);
 }
 
@@ -39,7 +41,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G53',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/event-feed.ts',
+        file: 'src/features/redis/replica/event-feed.ts',
         find: 'effect.content.size > 0',
         replace: 'false',
       },
@@ -47,7 +49,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     features,
     async kill(load) {
       const { RedisWorld } = await load<typeof RedisWorldModule>(
-        'test/runtime/replica/redis-world.ts',
+        'test/features/redis/replica/redis-world.ts',
       );
       const world = new RedisWorld();
       const { sinceIdx } = world.write('RPUSH jobs a b', 'PUBLISH news a');
@@ -69,7 +71,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G54',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/content-codec.ts',
+        file: 'src/core/store/kv/redis/content-codec.ts',
         find: '!isCanonical(type, content)',
         replace: 'false',
       },
@@ -77,7 +79,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the check is a second defence: no leader creates such a leaf',
     async kill(load) {
       const { readEffects } = await load<typeof CodecModule>(
-        'src/core/logic/kv/redis/effect-codec.ts',
+        'src/core/store/kv/redis/effect-codec.ts',
       );
       const read = (leaf: string) => [
         ...readEffects(Buffer.from(`\x0d\0\x01k\x03\x04${leaf}\0\0`)),

@@ -5,10 +5,10 @@ import fs, { existsSync, fstatSync, mkdtempSync, rmSync, statSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import type * as Directory from '../../../src/core/tools/object-store/directory-store.ts';
+import type * as Directory from '../../../src/features/backup/object-store/directory-store.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const STORE = 'src/core/tools/object-store/directory-store.ts';
+const STORE = 'src/features/backup/object-store/directory-store.ts';
 const unseenBySimulator = 'the simulator replaces the directory with a store of its own';
 
 async function syncsDataAndThenName(load: Load): Promise<void> {
@@ -44,7 +44,7 @@ export const OBJECT_STORE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y14',
     edits: [
       {
-        file: 'src/core/tools/files/synced-file.ts',
+        file: 'src/core/files/synced-file.ts',
         find: 'await syncData(file.fd);\n    return',
         replace: 'return',
       },

@@ -1,21 +1,21 @@
 /** Bugs in how the nodes of a user's machine agree on which commands have failed. */
 
-import type * as Probes from '../../logic/machine/probe-scenarios.ts';
-import type * as Scenarios from '../../runtime/replica/outcome-scenarios.ts';
-import type * as Checks from '../../runtime/replica/verification-scenarios.ts';
+import type * as Probes from '../../features/machine/state/probe-scenarios.ts';
+import type * as Scenarios from '../../features/machine/replica/outcome-scenarios.ts';
+import type * as Checks from '../../features/machine/replica/verification-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const RECORDS = 'src/core/runtime/replica/outcomes/recorded-outcomes.ts';
-const RECORDER = 'src/core/runtime/replica/outcomes/outcome-recorder.ts';
-const PROBE = 'src/core/logic/machine/write-probe.ts';
-const RUNNER = 'src/core/logic/machine/application/command-runner.ts';
+const RECORDS = 'src/core/node/replica/outcomes/recorded-outcomes.ts';
+const RECORDER = 'src/features/machine/replica/outcome-recorder.ts';
+const PROBE = 'src/features/machine/state/write-probe.ts';
+const RUNNER = 'src/features/machine/state/application/command-runner.ts';
 
 /** test/long/bugbank-older-code.test.ts hunts the mutants that have this reason. */
 export const NEEDS_OLDER_CODE = "it takes the seeds of a user's machine with older code";
 
 function scenario(name: Exclude<keyof typeof Scenarios, 'shopCluster'>): Mutant['kill'] {
   return async (load: Load) =>
-    (await load<typeof Scenarios>('test/runtime/replica/outcome-scenarios.ts'))[name]();
+    (await load<typeof Scenarios>('test/features/machine/replica/outcome-scenarios.ts'))[name]();
 }
 
 const NEEDS_PROBED_MACHINE =
@@ -23,10 +23,10 @@ const NEEDS_PROBED_MACHINE =
 
 function probeScenario(name: 'everyWriteIsUndone' | 'unfaithfulProbeIsDistrusted'): Mutant['kill'] {
   return async (load: Load) =>
-    (await load<typeof Probes>('test/logic/machine/probe-scenarios.ts'))[name]();
+    (await load<typeof Probes>('test/features/machine/state/probe-scenarios.ts'))[name]();
 }
 
-const VERIFIER = 'src/core/logic/machine/verifier.ts';
+const VERIFIER = 'src/features/machine/state/verifier.ts';
 const NEEDS_OTHER_EFFECT =
   'the older code of the simulator only throws, and never has another effect';
 
@@ -37,7 +37,7 @@ function checkScenario(
   >,
 ): Mutant['kill'] {
   return async (load: Load) =>
-    (await load<typeof Checks>('test/runtime/replica/verification-scenarios.ts'))[name]();
+    (await load<typeof Checks>('test/features/machine/replica/verification-scenarios.ts'))[name]();
 }
 
 export const OUTCOME_MUTANTS: readonly Mutant[] = [
@@ -99,7 +99,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules F6 and C2',
     edits: [
       {
-        file: 'src/core/logic/kv/kv-state-machine.ts',
+        file: 'src/core/store/kv/kv-state-machine.ts',
         find: 'Array.from(sessions.sessions(), (each) => ({ ...each }))',
         replace: '[]',
       },
@@ -141,7 +141,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F2',
     edits: [
       {
-        file: 'src/core/logic/machine/machine-state.ts',
+        file: 'src/features/machine/state/machine-state.ts',
         find: 'context.index <= index',
         replace: 'context.index < index',
       },
@@ -179,7 +179,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F8',
     edits: [
       {
-        file: 'src/core/logic/machine/machine-state.ts',
+        file: 'src/features/machine/state/machine-state.ts',
         find: 'needsRollback: message !== expected',
         replace: 'needsRollback: expected === undefined',
       },
@@ -193,7 +193,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F9',
     edits: [
       {
-        file: 'src/core/runtime/replica/outcomes/rollbacks.ts',
+        file: 'src/features/machine/replica/rollbacks.ts',
         find: '    this.#waitedMs += this.#lastDurationMs;\n',
         replace: '',
       },
@@ -231,7 +231,7 @@ export const OUTCOME_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F11',
     edits: [
       {
-        file: 'src/core/logic/machine/machine-code.ts',
+        file: 'src/features/machine/state/machine-code.ts',
         find: 'machine.revision ?? 0',
         replace: '0',
       },

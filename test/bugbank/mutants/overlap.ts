@@ -2,19 +2,19 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RedisStateModule from '../../logic/kv/redis/redis-state.ts';
-import type * as Scenarios from '../../runtime/replica/overlap-scenarios.ts';
+import type * as RedisStateModule from '../../core/store/kv/redis/redis-state.ts';
+import type * as Scenarios from '../../features/redis/replica/overlap-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const OVERLAP = 'src/core/runtime/replica/redis/overlap.ts';
+const OVERLAP = 'src/features/redis/replica/overlap.ts';
 const features = ['redis'] as const;
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/runtime/replica/overlap-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/replica/overlap-scenarios.ts');
 
 async function snapshotShowsItsMoment(load: Load): Promise<void> {
   const { add, chunksOf, loadChunks, RedisState } = await load<typeof RedisStateModule>(
-    'test/logic/kv/redis/redis-state.ts',
+    'test/core/store/kv/redis/redis-state.ts',
   );
   const sets = (name: string) => Array.from({ length: 20 }, (_, at) => add(`${name} ${at}`, 'a'));
   // A digest writes all records, so it comes from a second state.
@@ -64,7 +64,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G10',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/rounds.ts',
+        file: 'src/features/redis/replica/rounds.ts',
         find: ' || earlier?.sessions.has(sessionId) === true',
         replace: '',
       },
@@ -79,7 +79,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule D38',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/directory/frozen-keys.ts',
+        file: 'src/core/store/kv/redis/directory/frozen-keys.ts',
         find: 'this.#saved.add(key, live.storedAt(position));',
         replace: '',
       },
@@ -93,7 +93,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule D38',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/directory/key-directory.ts',
+        file: 'src/core/store/kv/redis/directory/key-directory.ts',
         find: ' || order.generationAt(next) >= endGeneration',
         replace: '',
       },
@@ -107,7 +107,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule D38',
     edits: [
       {
-        file: 'src/core/logic/kv/redis/database.ts',
+        file: 'src/core/store/kv/redis/database.ts',
         find: 'new FrozenKeys(this.#flush())',
         replace: 'new FrozenKeys(this.#keys)',
       },
@@ -121,7 +121,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G57',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/rounds.ts',
+        file: 'src/features/redis/replica/rounds.ts',
         find: 'beginRound(earlier?.evicted)',
         replace: 'beginRound(undefined)',
       },
@@ -135,7 +135,7 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G57',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/eviction.ts',
+        file: 'src/features/redis/replica/eviction.ts',
         find: 'Math.min(this.#freeBytes, freeBytes)',
         replace: 'freeBytes',
       },
@@ -149,13 +149,13 @@ export const OVERLAP_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G57',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/draft.ts',
+        file: 'src/features/redis/engine/execution/draft.ts',
         find: 'this.#effects = earlier.effects.slice();',
         replace:
           'this.#effects = earlier.effects.slice(); this.earlierGrowthBytes = this.#replay().growthBytes;',
       },
       {
-        file: 'src/core/logic/redis-commands/execution/space-check.ts',
+        file: 'src/features/redis/engine/execution/space-check.ts',
         find: 'evictor?.freeBytes ?? freeSpace.sizeBytes',
         replace: 'evictor ? evictor.freeBytes + draft.earlierGrowthBytes : freeSpace.sizeBytes',
       },

@@ -7,8 +7,8 @@ import type * as WorldModule from '../../support/preferring-world.ts';
 import { put } from '../../support/replica-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const PREFERENCE = 'src/core/runtime/replica/requests/leader-preference.ts';
-const WAIT = 'src/core/runtime/replica/requests/return-wait.ts';
+const PREFERENCE = 'src/core/node/replica/requests/leader-preference.ts';
+const WAIT = 'src/core/node/replica/requests/return-wait.ts';
 const ONLY_COSTS_TIME = 'it only changes which node leads for a while';
 
 async function worldOf(load: Load, priorities = [10, 0, 0]) {
@@ -81,7 +81,7 @@ export const PREFERRED_LEADER_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: ONLY_COSTS_TIME,
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/hand-over.ts',
+        file: 'src/core/node/replica/requests/hand-over.ts',
         find: 'rankOf(b) - rankOf(a) || ',
         replace: '',
       },

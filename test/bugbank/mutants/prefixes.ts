@@ -1,13 +1,13 @@
 /** Mutants of several prefixes for one credential or user (N57, N58). */
 
-import type * as Scenarios from '../../services/redis-gateway/prefix-scenarios.ts';
+import type * as Scenarios from '../../features/redis/gateway/prefix-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const NOT_SIMULATED = 'simulated clients have no credentials';
-const PREFIXES = 'src/core/logic/kv/model/prefixes.ts';
+const PREFIXES = 'src/core/store/kv/model/prefixes.ts';
 
 function scenariosOf(load: Load) {
-  return load<typeof Scenarios>('test/services/redis-gateway/prefix-scenarios.ts');
+  return load<typeof Scenarios>('test/features/redis/gateway/prefix-scenarios.ts');
 }
 
 export const PREFIX_MUTANTS: readonly Mutant[] = [
@@ -17,7 +17,7 @@ export const PREFIX_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N57',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/commands/pubsub.ts',
+        file: 'src/features/redis/engine/commands/pubsub.ts',
         find: 'joinPrefixes(context.rights.prefixes)',
         replace: 'context.rights.prefixes[0]!',
       },
@@ -45,7 +45,7 @@ export const PREFIX_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N58',
     edits: [
       {
-        file: 'src/core/logic/kv/operations/access.ts',
+        file: 'src/core/store/kv/operations/access.ts',
         find: 'hasSeveralPrefixes(change.user)',
         replace: 'false',
       },

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 
-import type { Effect } from '../../../src/core/logic/kv/redis/model/effect.ts';
-import type * as FeedModule from '../../../src/core/runtime/replica/redis/event-feed.ts';
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
+import type { Effect } from '../../../src/core/store/kv/redis/model/effect.ts';
+import type * as FeedModule from '../../../src/features/redis/replica/event-feed.ts';
+import type * as LocalRedisModule from '../../features/redis/engine/local-redis.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const FEED = 'src/core/runtime/replica/redis/event-feed.ts';
+const FEED = 'src/features/redis/replica/event-feed.ts';
 const features = ['redis'] as const;
 
 /** Returns the responses to a poll from index 0, on a node that has applied one entry. */
@@ -61,7 +61,7 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
     takenFrom: "the manual of Redis's XREADGROUP",
     edits: [
       {
-        file: 'src/core/logic/redis-commands/commands/streams/read.ts',
+        file: 'src/features/redis/engine/commands/streams/read.ts',
         find: 'group.advance(lastId, readCount);',
         replace: '',
       },
@@ -69,7 +69,7 @@ export const REDIS_QUEUE_MUTANTS: readonly Mutant[] = [
     features,
     async kill(load) {
       const { LocalRedis } = await load<typeof LocalRedisModule>(
-        'test/logic/redis-commands/local-redis.ts',
+        'test/features/redis/engine/local-redis.ts',
       );
       const redis = new LocalRedis();
       const run = (line: string) => redis.run(...line.split(' '));

@@ -2,20 +2,20 @@
 
 import assert from 'node:assert/strict';
 
-import type { Unit } from '../../../src/core/logic/redis-commands/batch/batch.ts';
-import type * as StateMachineModule from '../../../src/core/logic/kv/kv-state-machine.ts';
-import type * as LocalRedisModule from '../../logic/redis-commands/local-redis.ts';
-import type * as RedisWorldModule from '../../runtime/replica/redis-world.ts';
+import type { Unit } from '../../../src/features/redis/engine/batch/batch.ts';
+import type * as StateMachineModule from '../../../src/core/store/kv/kv-state-machine.ts';
+import type * as LocalRedisModule from '../../features/redis/engine/local-redis.ts';
+import type * as RedisWorldModule from '../../features/redis/replica/redis-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const STATE_MACHINE = 'src/core/logic/kv/kv-state-machine.ts';
-const ROUNDS = 'src/core/runtime/replica/redis/rounds.ts';
-const EXECUTION = 'src/core/logic/redis-commands/execution';
+const STATE_MACHINE = 'src/core/store/kv/kv-state-machine.ts';
+const ROUNDS = 'src/features/redis/replica/rounds.ts';
+const EXECUTION = 'src/features/redis/engine/execution';
 const features = ['redis'] as const;
 
 async function localOf(load: Load) {
   const { LocalRedis, unitOf } = await load<typeof LocalRedisModule>(
-    'test/logic/redis-commands/local-redis.ts',
+    'test/features/redis/engine/local-redis.ts',
   );
   const unit = (line: string, more?: Partial<Unit>) => unitOf([line.split(' ')], more);
   return { redis: new LocalRedis(), unit };
@@ -23,7 +23,7 @@ async function localOf(load: Load) {
 
 async function worldOf(load: Load) {
   const { RedisWorld, repliesOf, batchOf } = await load<typeof RedisWorldModule>(
-    'test/runtime/replica/redis-world.ts',
+    'test/features/redis/replica/redis-world.ts',
   );
   return { world: new RedisWorld(), repliesOf, batchOf };
 }
@@ -114,7 +114,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules G11 and Q1',
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/reader.ts',
+        file: 'src/core/node/replica/requests/reader.ts',
         find: 'else if (isForLeader(read.body))',
         replace: "else if (read.body.kind !== 'redisRead' && isForLeader(read.body))",
       },
@@ -235,7 +235,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G14',
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/sweeper.ts',
+        file: 'src/core/node/replica/requests/sweeper.ts',
         find: 'if (this.found.keys.length === 0) return outcome;',
         replace: 'return outcome;',
       },

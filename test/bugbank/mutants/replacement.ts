@@ -1,33 +1,35 @@
 /** Mutants of `omnikv undo` and `import --replace` (G48 to G51, G78, G79, G95, Y33, Y57 to Y59). */
 
-import type * as Swaps from '../../logic/kv/redis/table-swap-scenarios.ts';
-import type * as Scenarios from '../../runtime/replica/replacement-scenarios.ts';
-import type * as Flushes from '../../tools/archive/flush-scenarios.ts';
-import type * as Interrupted from '../../tools/import/interrupted-replacement.ts';
-import type * as Nodes from '../../tools/undo/node-scenarios.ts';
-import type * as Carrying from '../../tools/undo/interrupted-carrying.ts';
+import type * as Swaps from '../../core/store/kv/redis/table-swap-scenarios.ts';
+import type * as Scenarios from '../../features/redis/replica/replacement-scenarios.ts';
+import type * as Flushes from '../../features/backup/archive/flush-scenarios.ts';
+import type * as Interrupted from '../../features/transfer/import/interrupted-replacement.ts';
+import type * as Nodes from '../../features/transfer/undo/node-scenarios.ts';
+import type * as Carrying from '../../features/transfer/undo/interrupted-carrying.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const APPLIER = 'src/core/logic/kv/apply-exchange.ts';
-const COMMANDS = 'src/core/logic/redis-commands/commands/replacement.ts';
-const QUOTA = 'src/core/logic/redis-commands/execution/exchange.ts';
+const APPLIER = 'src/core/store/kv/apply-exchange.ts';
+const COMMANDS = 'src/features/redis/engine/commands/replacement.ts';
+const QUOTA = 'src/features/redis/engine/execution/exchange.ts';
 const NO_COMMAND = 'the seeds send the steps of a replacement themselves, and run no command';
 const NO_CACHE = 'no seed replaces keys beside a cache that is nearly too small for them';
 const features = ['replacements'] as const;
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/runtime/replica/replacement-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/replica/replacement-scenarios.ts');
 
-const swapsOf = (load: Load) => load<typeof Swaps>('test/logic/kv/redis/table-swap-scenarios.ts');
+const swapsOf = (load: Load) =>
+  load<typeof Swaps>('test/core/store/kv/redis/table-swap-scenarios.ts');
 
 const interruptedOf = (load: Load) =>
-  load<typeof Interrupted>('test/tools/import/interrupted-replacement.ts');
+  load<typeof Interrupted>('test/features/transfer/import/interrupted-replacement.ts');
 
 /** At this step, the command has read the record and the guarded keys of the batch with a custom id. */
 const BEFORE_CUSTOM_ID = 21;
 
-const nodesOf = (load: Load) => load<typeof Nodes>('test/tools/undo/node-scenarios.ts');
-const carryingOf = (load: Load) => load<typeof Carrying>('test/tools/undo/interrupted-carrying.ts');
+const nodesOf = (load: Load) => load<typeof Nodes>('test/features/transfer/undo/node-scenarios.ts');
+const carryingOf = (load: Load) =>
+  load<typeof Carrying>('test/features/transfer/undo/interrupted-carrying.ts');
 
 export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
   {
@@ -36,7 +38,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G49',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/batch-executor.ts',
+        file: 'src/features/redis/engine/execution/batch-executor.ts',
         find: 'if (this.#options.draft.overlay.hasExchange) return true;',
         replace: '',
       },
@@ -50,7 +52,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G49',
     edits: [
       {
-        file: 'src/core/runtime/replica/redis/overlap.ts',
+        file: 'src/features/redis/replica/overlap.ts',
         find: 'if (draft.overlay.hasExchange) return;',
         replace: 'if (draft.overlay.hasExchange) effects.length = 0;',
       },
@@ -103,7 +105,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G78',
     edits: [
       {
-        file: 'src/core/tools/import/replace-keys.ts',
+        file: 'src/features/transfer/import/replace-keys.ts',
         find: 'const saved = await save(id);',
         replace: "await replacements.end(id, 'exchanged'); const saved = await save(id);",
       },
@@ -119,7 +121,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G79',
     edits: [
       {
-        file: 'src/core/tools/import/replacement-client.ts',
+        file: 'src/features/transfer/import/replacement-client.ts',
         find: 'return persistentClient(this.#client, options);',
         replace: 'return this.#client;',
       },
@@ -155,14 +157,16 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y33',
     edits: [
       {
-        file: 'src/core/tools/archive/recent-flushes.ts',
+        file: 'src/features/backup/archive/recent-flushes.ts',
         find: 'idx < range.toIdx ? range.toIdx : neededIdx',
         replace: 'neededIdx',
       },
     ],
     unseenBySimulator: NO_COMMAND,
     kill: async (load) =>
-      (await load<typeof Flushes>('test/tools/archive/flush-scenarios.ts')).waitsOnlyForFlushes(),
+      (
+        await load<typeof Flushes>('test/features/backup/archive/flush-scenarios.ts')
+      ).waitsOnlyForFlushes(),
   },
   {
     id: 830,
@@ -170,7 +174,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y57',
     edits: [
       {
-        file: 'src/core/tools/undo/past/undone-flushes.ts',
+        file: 'src/features/transfer/undo/past/undone-flushes.ts',
         find: ' || [a.history, b.history].includes(LIVE_HISTORY)',
         replace: '',
       },
@@ -184,7 +188,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y58',
     edits: [
       {
-        file: 'src/core/tools/undo/past/node-records.ts',
+        file: 'src/features/transfer/undo/past/node-records.ts',
         find: 'range.fromIdx <= idx',
         replace: 'true',
       },
@@ -198,7 +202,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y59',
     edits: [
       {
-        file: 'src/core/tools/undo/past/nodes-past.ts',
+        file: 'src/features/transfer/undo/past/nodes-past.ts',
         find: 'stateMachine.appliedIdx !== toIdx',
         replace: 'false',
       },
@@ -242,7 +246,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule O16',
     edits: [
       {
-        file: 'src/core/logic/kv/table/frozen-rows.ts',
+        file: 'src/core/store/kv/table/frozen-rows.ts',
         find: 'this.#minVersion = source.minVersion;',
         replace: 'this.#minVersion = 0;',
       },
@@ -256,7 +260,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule W10',
     edits: [
       {
-        file: 'src/core/runtime/replica/watch/watch-polls.ts',
+        file: 'src/core/node/replica/watch/watch-polls.ts',
         find: '(W10).\n    if (!this.#backlog.isEmpty) return;',
         replace: '(W10).',
       },
@@ -270,7 +274,7 @@ export const REPLACEMENT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G4',
     edits: [
       {
-        file: 'src/core/logic/redis-commands/execution/row-cursors.ts',
+        file: 'src/features/redis/engine/execution/row-cursors.ts',
         find: '(Number(generation ?? 0) + 1) % GENERATION_COUNT',
         replace: '0',
       },

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Ballots from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type * as Ballots from '../../../src/core/log/omnipaxos/model/ballot.ts';
 import type { Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const FOLLOWER = 'src/core/logic/omnipaxos/roles/follower.ts';
-const LEADER = 'src/core/logic/omnipaxos/roles/leader.ts';
-const PARTICIPANT = 'src/core/logic/omnipaxos/roles/participant.ts';
-const REPLICATED_LOG = 'src/core/logic/omnipaxos/log/replicated-log.ts';
+const FOLLOWER = 'src/core/log/omnipaxos/roles/follower.ts';
+const LEADER = 'src/core/log/omnipaxos/roles/leader.ts';
+const PARTICIPANT = 'src/core/log/omnipaxos/roles/participant.ts';
+const REPLICATED_LOG = 'src/core/log/omnipaxos/log/replicated-log.ts';
 
 function promisedLog(acceptedRound: Ballots.Ballot, entries: readonly string[]) {
   return { acceptedRound, acceptedIdx: entries.length, suffix: { firstIdx: 0, entries } };
@@ -249,7 +249,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'it mostly costs only an extra election, and no invariant counts elections',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',
+        file: 'src/core/log/omnipaxos/roles/decided-transfer.ts',
         find: `const { decidedIdx, decidedRound } = log;
   const maxBytes`,
         replace: `const { decidedIdx, promise: decidedRound } = log;
@@ -275,7 +275,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
       'no seed is known: a ballot of the old configuration must race one of the next',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/model/ballot.ts',
+        file: 'src/core/log/omnipaxos/model/ballot.ts',
         find: `a.configurationId - b.configurationId || a.n - b.n`,
         replace: `a.n - b.n`,
       },
@@ -283,7 +283,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     scenarios: ['change'],
     async kill(load) {
       const { compareBallots } = await load<typeof Ballots>(
-        'src/core/logic/omnipaxos/model/ballot.ts',
+        'src/core/log/omnipaxos/model/ballot.ts',
       );
       const older = { configurationId: 1, n: 7, priority: 0, pid: 1 };
       const newer = { configurationId: 2, n: 1, priority: 0, pid: 1 };
@@ -324,7 +324,7 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     takenFrom: 'Sequence Paxos: a leader adopts the most up-to-date log of its quorum',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/log/log-sync.ts',
+        file: 'src/core/log/omnipaxos/log/log-sync.ts',
         find: `compareLogs(promise, best ?? own)`,
         replace: `compareLogs(promise, own)`,
       },

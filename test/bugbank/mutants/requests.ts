@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/logic/kv/index.ts';
-import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type * as Kv from '../../../src/core/store/kv/index.ts';
+import type { Command } from '../../../src/core/store/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/store/kv/operations/index.ts';
 import type * as ReplicaWorldModule from '../../support/replica-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const SESSIONS = 'src/core/logic/kv/sessions.ts';
+const SESSIONS = 'src/core/store/kv/sessions.ts';
 
 const INCREMENT: Operation = { kind: 'increment', key: 'n', by: 1n };
 
@@ -18,7 +18,7 @@ async function counterAfter(
   commands: readonly Command[],
   sessionLimit = 8,
 ): Promise<bigint> {
-  const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/index.ts');
+  const { KvStateMachine } = await load<typeof Kv>('src/core/store/kv/index.ts');
   const machine = new KvStateMachine();
   machine.apply(0, { kind: 'configure', sessionLimit, oneShotLimit: 8 });
   for (const command of commands) machine.apply(machine.appliedIdx, command);
@@ -37,7 +37,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnipaxos #136',
     edits: [
       {
-        file: 'src/core/logic/kv/kv-state-machine.ts',
+        file: 'src/core/store/kv/kv-state-machine.ts',
         find: `const verdict = tables.sessions.classify(command.sessionId, command.sequence);`,
         replace: `const verdict = tables.sessions.classify(command.sessionId, command.sequence);
         if (verdict.kind === 'answered' && verdict.reply.kind === 'executed') {
@@ -117,7 +117,7 @@ export const REQUEST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K6',
     edits: [
       {
-        file: 'src/core/logic/kv/one-shots.ts',
+        file: 'src/core/store/kv/one-shots.ts',
         find: `    return oneShot.reply;`,
         replace: `    this.#byNonce.delete(nonce);
     return oneShot.reply;`,

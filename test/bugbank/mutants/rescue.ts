@@ -2,33 +2,35 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Plan from '../../../src/core/tools/rescue/plan.ts';
-import type * as World from '../../runtime/server/sibling-world.ts';
-import type * as Damage from '../../tools/rescue/damaged-archive.ts';
-import type * as Evidence from '../../tools/rescue/evidence.ts';
-import type * as Surveys from '../../tools/rescue/surveys.ts';
+import type * as Plan from '../../../src/features/backup/rescue/plan.ts';
+import type * as World from '../../features/backup/succession/sibling-world.ts';
+import type * as Damage from '../../features/backup/rescue/damaged-archive.ts';
+import type * as Evidence from '../../features/backup/rescue/evidence.ts';
+import type * as Surveys from '../../features/backup/rescue/surveys.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const PLAN = 'src/core/tools/rescue/plan.ts';
-const REPORTS = 'src/core/tools/rescue/archiver-reports.ts';
-const ARCHIVES = 'src/core/tools/rescue/archive-watch.ts';
-const SOURCES = 'src/core/tools/rescue/sources.ts';
-const SIBLINGS = 'src/core/runtime/server/succession/siblings.ts';
+const PLAN = 'src/features/backup/rescue/plan.ts';
+const REPORTS = 'src/features/backup/rescue/archiver-reports.ts';
+const ARCHIVES = 'src/features/backup/rescue/archive-watch.ts';
+const SOURCES = 'src/features/backup/rescue/sources.ts';
+const SIBLINGS = 'src/features/backup/succession/siblings.ts';
 const UNSEEN =
   'it runs the abandonment and the restore, but not the command that chooses between them';
 
 async function kindOf(load: Load, nodes: string, hasGrown = false): Promise<string> {
   const { planRescue } = await load<typeof Plan>(PLAN);
   const { SILENCE_MS, surveyOf, withArchive } = await load<typeof Surveys>(
-    'test/tools/rescue/surveys.ts',
+    'test/features/backup/rescue/surveys.ts',
   );
   return planRescue(surveyOf(nodes, withArchive({ hasGrown })), SILENCE_MS).kind;
 }
 
-const evidence = (load: Load) => load<typeof Evidence>('test/tools/rescue/evidence.ts');
+const evidence = (load: Load) => load<typeof Evidence>('test/features/backup/rescue/evidence.ts');
 
 async function checkDamage(load: Load): Promise<void> {
-  const { chooseAfter } = await load<typeof Damage>('test/tools/rescue/damaged-archive.ts');
+  const { chooseAfter } = await load<typeof Damage>(
+    'test/features/backup/rescue/damaged-archive.ts',
+  );
   assert.deepEqual(await chooseAfter('lastLog'), { isReported: true, writeCount: 1 });
   assert.deepEqual(await chooseAfter('snapshot'), { isReported: true, writeCount: undefined });
 }
@@ -135,7 +137,9 @@ export const RESCUE_MUTANTS: readonly Mutant[] = [
     edits: [{ file: SIBLINGS, find: 'if (other !== undefined)', replace: 'if (false)' }],
     unseenBySimulator: 'it never runs two restored clusters at once',
     kill: async (load) => {
-      const { SiblingWorld } = await load<typeof World>('test/runtime/server/sibling-world.ts');
+      const { SiblingWorld } = await load<typeof World>(
+        'test/features/backup/succession/sibling-world.ts',
+      );
       const world = new SiblingWorld();
       world.start(1, 'ba');
       world.start(3, 'ca');

@@ -6,27 +6,27 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 
-import type * as Logs from '../../../src/core/io/platform/node/file-logger.ts';
-import type * as Files from '../../../src/core/io/platform/node/node-file-system.ts';
-import type * as Tls from '../../../src/core/io/transport/tls/tls-context.ts';
-import type * as ArchiveState from '../../../src/core/logic/kv/archive-state.ts';
-import type * as Kv from '../../../src/core/logic/kv/kv-state-machine.ts';
-import type * as Overview from '../../../src/core/management/admin/status/cluster-overview.ts';
-import type * as Retired from '../../../src/core/runtime/server/succession/retirement.ts';
-import type * as Successions from '../../../src/core/runtime/server/succession/succession.ts';
-import type * as Compare from '../../../src/core/tools/archive/model/compare-survivor.ts';
-import type * as Restored from '../../../src/core/tools/backup/restored-state.ts';
-import type * as Worlds from '../../runtime/server/succession-world.ts';
+import type * as Logs from '../../../src/core/base/platform/node/file-logger.ts';
+import type * as Files from '../../../src/core/base/platform/node/node-file-system.ts';
+import type * as Tls from '../../../src/features/hosts/tls/tls-context.ts';
+import type * as ArchiveState from '../../../src/core/store/kv/archive-state.ts';
+import type * as Kv from '../../../src/core/store/kv/kv-state-machine.ts';
+import type * as Overview from '../../../src/core/admin/status/cluster-overview.ts';
+import type * as Retired from '../../../src/features/backup/succession/retirement.ts';
+import type * as Successions from '../../../src/features/backup/succession/succession.ts';
+import type * as Compare from '../../../src/features/backup/archive/model/compare-survivor.ts';
+import type * as Restored from '../../../src/features/backup/snapshots/restored-state.ts';
+import type * as Worlds from '../../features/backup/succession/succession-world.ts';
 import type * as Lab from '../../support/lab-status.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const COMPARE = 'src/core/tools/archive/model/compare-survivor.ts';
-const OVERVIEW = 'src/core/management/admin/status/cluster-overview.ts';
-const ARCHIVE_STATE = 'src/core/logic/kv/archive-state.ts';
-const SUCCESSION = 'src/core/runtime/server/succession/succession.ts';
-const RETIREMENT = 'src/core/runtime/server/succession/retirement.ts';
-const TLS = 'src/core/io/transport/tls/tls-context.ts';
-const RESTORED = 'src/core/tools/backup/restored-state.ts';
+const COMPARE = 'src/features/backup/archive/model/compare-survivor.ts';
+const OVERVIEW = 'src/core/admin/status/cluster-overview.ts';
+const ARCHIVE_STATE = 'src/core/store/kv/archive-state.ts';
+const SUCCESSION = 'src/features/backup/succession/succession.ts';
+const RETIREMENT = 'src/features/backup/succession/retirement.ts';
+const TLS = 'src/features/hosts/tls/tls-context.ts';
+const RESTORED = 'src/features/backup/snapshots/restored-state.ts';
 const unseenBySimulator =
   'the simulator runs one cluster, without successors, TLS or status reports';
 
@@ -40,7 +40,9 @@ async function expectArchiveToWin(load: Load, checksums: readonly number[]): Pro
 
 async function newWorld(load: Load): Promise<Worlds.SuccessionWorld> {
   const { Succession } = await load<typeof Successions>(SUCCESSION);
-  const { SuccessionWorld } = await load<typeof Worlds>('test/runtime/server/succession-world.ts');
+  const { SuccessionWorld } = await load<typeof Worlds>(
+    'test/features/backup/succession/succession-world.ts',
+  );
   return new SuccessionWorld(Succession);
 }
 
@@ -57,8 +59,8 @@ async function servesBeside(
 
 async function staysRetired(load: Load): Promise<void> {
   const { Retirement } = await load<typeof Retired>(RETIREMENT);
-  const files = await load<typeof Files>('src/core/io/platform/node/node-file-system.ts');
-  const logs = await load<typeof Logs>('src/core/io/platform/node/file-logger.ts');
+  const files = await load<typeof Files>('src/core/base/platform/node/node-file-system.ts');
+  const logs = await load<typeof Logs>('src/core/base/platform/node/file-logger.ts');
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-retired-'));
   const start = () =>
     new Retirement({
@@ -115,7 +117,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator,
     async kill(load) {
       const { archiveStateOf } = await load<typeof ArchiveState>(ARCHIVE_STATE);
-      const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/kv-state-machine.ts');
+      const { KvStateMachine } = await load<typeof Kv>('src/core/store/kv/kv-state-machine.ts');
       strictEqual(archiveStateOf(new KvStateMachine(), true), 'archived');
     },
   },

@@ -1,12 +1,12 @@
 /** Mutants of the blocked pops that travel with the write that feeds them. */
 
-import type * as Scenarios from '../../services/redis-gateway/rider-scenarios.ts';
+import type * as Scenarios from '../../features/redis/gateway/rider-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const GATEWAY = 'src/core/services/redis-gateway';
+const GATEWAY = 'src/features/redis/gateway';
 
 const scenariosOf = (load: Load) =>
-  load<typeof Scenarios>('test/services/redis-gateway/rider-scenarios.ts');
+  load<typeof Scenarios>('test/features/redis/gateway/rider-scenarios.ts');
 
 const ONE_PUSH = 'the simulator checks the order only if one push feeds waiters that are at rest';
 

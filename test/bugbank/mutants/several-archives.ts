@@ -1,8 +1,8 @@
 /** Mutants of the reports of several archives, and of the rotation of an archive's key. */
 
-import type * as Kept from '../../io/storage/kept-stories.ts';
-import type * as Reports from '../../runtime/server/archive-stories.ts';
-import type * as Keys from '../../tools/archive/key-stories.ts';
+import type * as Kept from '../../core/log/storage/kept-stories.ts';
+import type * as Reports from '../../features/backup/node/archive-stories.ts';
+import type * as Keys from '../../features/backup/archive/key-stories.ts';
 import type { Mutant } from '../mutant.ts';
 
 const ONE_ARCHIVE = 'the simulator has one archive, which is not encrypted';
@@ -10,7 +10,7 @@ const ONE_ARCHIVE = 'the simulator has one archive, which is not encrypted';
 function reportStory(name: keyof typeof Reports.ARCHIVE_STORIES): Mutant['kill'] {
   return async (load) => {
     const { ARCHIVE_STORIES } = await load<typeof Reports>(
-      'test/runtime/server/archive-stories.ts',
+      'test/features/backup/node/archive-stories.ts',
     );
     await ARCHIVE_STORIES[name]();
   };
@@ -23,7 +23,7 @@ export const SEVERAL_ARCHIVES_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.5.0, rule Y38',
     edits: [
       {
-        file: 'src/core/runtime/server/monitor/backup-watch.ts',
+        file: 'src/features/backup/node/backup-watch.ts',
         find: 'this.#updateArchives([...others, next], isNews)',
         replace: 'this.#updateArchives([next], isNews)',
       },
@@ -39,7 +39,7 @@ export const SEVERAL_ARCHIVES_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y39',
     edits: [
       {
-        file: 'src/core/runtime/server/monitor/backup-watch.ts',
+        file: 'src/features/backup/node/backup-watch.ts',
         find: 'known?.histories !== undefined || ',
         replace: '',
       },
@@ -55,14 +55,14 @@ export const SEVERAL_ARCHIVES_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y40',
     edits: [
       {
-        file: 'src/core/io/storage/kept/kept-segments.ts',
+        file: 'src/core/log/storage/kept/kept-segments.ts',
         find: 'staying.findLastIndex(({ seq }) => seq < nextSeq)',
         replace: 'staying.length - 1',
       },
     ],
     unseenBySimulator: ONE_ARCHIVE,
     async kill(load) {
-      const { KEPT_STORIES } = await load<typeof Kept>('test/io/storage/kept-stories.ts');
+      const { KEPT_STORIES } = await load<typeof Kept>('test/core/log/storage/kept-stories.ts');
       await KEPT_STORIES['serve the next archive if the bound is too small for both (Y40)']();
     },
   },
@@ -72,14 +72,16 @@ export const SEVERAL_ARCHIVES_MUTANTS: readonly Mutant[] = [
     takenFrom: 'pgbackrest #680, rule Y41',
     edits: [
       {
-        file: 'src/core/tools/archive/write/key-watch.ts',
+        file: 'src/features/backup/archive/write/key-watch.ts',
         find: 'if (excluded.length === 0) continue;',
         replace: 'continue;',
       },
     ],
     unseenBySimulator: ONE_ARCHIVE,
     async kill(load) {
-      const { KEY_STORIES } = await load<typeof Keys>('test/tools/archive/key-stories.ts');
+      const { KEY_STORIES } = await load<typeof Keys>(
+        'test/features/backup/archive/key-stories.ts',
+      );
       await KEY_STORIES[
         'an identity that was added before the start restores the latest state (Y41)'
       ]();

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as RenewalsModule from '../../../src/core/runtime/client/coordination/renewals.ts';
-import type { Sender } from '../../../src/core/runtime/client/client.ts';
+import type * as RenewalsModule from '../../../src/core/client/coordination/renewals.ts';
+import type { Sender } from '../../../src/core/client/client.ts';
 import type * as SchedulerModule from '../../support/manual-scheduler.ts';
 import type * as WorldModule from '../../support/replica-world.ts';
 import type { Load, Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
-const ELECTION = 'src/core/logic/omnipaxos/roles/leader-election.ts';
+const ELECTION = 'src/core/log/omnipaxos/roles/leader-election.ts';
 const IS_BETTER = `BETTER_DISK_FACTOR * flushTicksOf(pid) <= flushAgeTicks`;
 
 /** Whether a leader is happy after its flush has hung, and its followers' for `followerTicks`. */
@@ -72,7 +72,7 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     features: ['slow-disks'],
     edits: [
       {
-        file: 'src/core/runtime/replica/requests/slow-disks.ts',
+        file: 'src/core/node/replica/requests/slow-disks.ts',
         find: `if (this.#flushTime.ageTicks < SLOW_FLUSH_TICKS) return false;`,
         replace: `if (this.#flushTime.ageTicks < Infinity) return false;`,
       },
@@ -96,14 +96,14 @@ export const SLOW_DISK_MUTANTS: readonly Mutant[] = [
     features: ['slow-disks'],
     edits: [
       {
-        file: 'src/core/runtime/client/coordination/renewals.ts',
+        file: 'src/core/client/coordination/renewals.ts',
         find: `this.#extraAlarm.setAfter(SLOW_ROUND_MS);`,
         replace: ``,
       },
     ],
     async kill(load) {
       const { Renewals } = await load<typeof RenewalsModule>(
-        'src/core/runtime/client/coordination/renewals.ts',
+        'src/core/client/coordination/renewals.ts',
       );
       const { ManualScheduler } = await load<typeof SchedulerModule>(
         'test/support/manual-scheduler.ts',

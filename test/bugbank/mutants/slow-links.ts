@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as SlowLinks from '../../tools/simulator/slow-link-cluster.ts';
+import type * as SlowLinks from '../../lab/simulator/slow-link-cluster.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const ROLES = 'src/core/logic/omnipaxos/roles';
+const ROLES = 'src/core/log/omnipaxos/roles';
 
 async function clusterOf(load: Load) {
   const { slowLinkCluster } = await load<typeof SlowLinks>(
-    'test/tools/simulator/slow-link-cluster.ts',
+    'test/lab/simulator/slow-link-cluster.ts',
   );
   return await slowLinkCluster();
 }
@@ -43,7 +43,7 @@ export const SLOW_LINK_MUTANTS: readonly Mutant[] = [
     features: ['slow-links'],
     edits: [
       {
-        file: 'src/core/runtime/replica/transfers.ts',
+        file: 'src/core/node/replica/transfers.ts',
         find: 'consensus.noteTransfer(from, true);',
         replace: 'return;',
       },

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Kv from '../../../src/core/logic/kv/index.ts';
-import type { Command } from '../../../src/core/logic/kv/operations/command.ts';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type * as Kv from '../../../src/core/store/kv/index.ts';
+import type { Command } from '../../../src/core/store/kv/operations/command.ts';
+import type { Operation } from '../../../src/core/store/kv/operations/index.ts';
 import type * as CrashStates from '../../support/crash-states.ts';
 import type * as Replicas from '../../support/replica-world.ts';
 import type * as Bench from '../../support/storage-bench.ts';
 import type * as Snapshots from '../../support/write-snapshot.ts';
-import type * as Distant from '../../tools/simulator/distant-learner.ts';
+import type * as Distant from '../../lab/simulator/distant-learner.ts';
 import type { Load, Mutant } from '../mutant.ts';
 import { loadSteps } from './load-steps.ts';
 
@@ -56,7 +56,7 @@ async function copyOf(
   before: readonly Command[],
   during: readonly Command[] = [],
 ): Promise<{ readonly copy: Kv.KvStateMachine; readonly digest: string }> {
-  const { KvStateMachine } = await load<typeof Kv>('src/core/logic/kv/index.ts');
+  const { KvStateMachine } = await load<typeof Kv>('src/core/store/kv/index.ts');
   const [machine, copy] = [new KvStateMachine(), new KvStateMachine()];
   before.forEach((command, idx) => machine.apply(idx, command));
   const digest = machine.digest();
@@ -76,7 +76,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       'not found in dozens of seeds: none restarts from a log that was truncated right at its snapshot',
     edits: [
       {
-        file: 'src/core/io/storage/format/stored-state.ts',
+        file: 'src/core/log/storage/format/stored-state.ts',
         find: `state.acceptedIdx = operation.fromIdx + operation.entryCount;`,
         replace: `state.acceptedIdx = Math.max(
         operation.fromIdx + operation.entryCount,
@@ -101,12 +101,12 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'etcd; raft-wal, ALICE',
     edits: [
       {
-        file: 'src/core/io/storage/snapshot/snapshot-writer.ts',
+        file: 'src/core/log/storage/snapshot/snapshot-writer.ts',
         find: `yield (done) => written.sync(done);`,
         replace: `void written;`,
       },
       {
-        file: 'src/core/io/storage/snapshot/buffered-large-file.ts',
+        file: 'src/core/log/storage/snapshot/buffered-large-file.ts',
         find: `if (error === undefined && !this.#isHalted()) this.#handle.sync(done);
       else done(error);`,
         replace: `done(error);`,
@@ -131,7 +131,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'no caller names a snapshot too early: this is the second guard',
     edits: [
       {
-        file: 'src/core/io/storage/snapshot/snapshot-keeper.ts',
+        file: 'src/core/log/storage/snapshot/snapshot-keeper.ts',
         find: `assert(this.has(snapshotIdx), 'a snapshot is on the disk before the log names it');`,
         replace: ``,
       },
@@ -147,7 +147,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K1',
     edits: [
       {
-        file: 'src/core/logic/kv/frozen-state.ts',
+        file: 'src/core/store/kv/frozen-state.ts',
         find: `for (const some of slicesOf(sessions, (session) => replySizeBytes(session.lastReply))) {`,
         replace: `for (const some of slicesOf(sessions.slice(0, 0), (session) => replySizeBytes(session.lastReply))) {`,
       },
@@ -163,7 +163,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'camunda #4451',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/decided-transfer.ts',
+        file: 'src/core/log/omnipaxos/roles/decided-transfer.ts',
         find: `if (snapshot === undefined) return undefined;`,
         replace: `if (snapshot === undefined || isAnswer) return undefined;`,
       },
@@ -185,7 +185,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'K1: entries behind it would count as executed',
     edits: [
       {
-        file: 'src/core/logic/kv/kv-state-machine.ts',
+        file: 'src/core/store/kv/kv-state-machine.ts',
         find: `Array.from(sessions.sessions(), (session) => ({ ...session }))`,
         replace: `[...sessions.sessions()]`,
       },
@@ -201,7 +201,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'D25',
     edits: [
       {
-        file: 'src/core/logic/kv/table/rows.ts',
+        file: 'src/core/store/kv/table/rows.ts',
         find: `const row = this.#firstFree;
     this.#keep(row);`,
         replace: `const row = this.#firstFree;`,
@@ -220,7 +220,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'D33',
     edits: [
       {
-        file: 'src/core/io/storage/snapshot/log-trimmer.ts',
+        file: 'src/core/log/storage/snapshot/log-trimmer.ts',
         find: `this.#isBusy || trim.position > this.#provenPosition`,
         replace: `this.#isBusy`,
       },
@@ -251,7 +251,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the entries are lost only if every other disk that has them is lost too',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/log/replicated-log.ts',
+        file: 'src/core/log/omnipaxos/log/replicated-log.ts',
         find: `    if (snapshotIdx >= this.#acceptedIdx) {`,
         replace: `    if (snapshotIdx < this.#acceptedIdx) {
       this.#submit([{ kind: 'appendOnPrefix', fromIdx: snapshotIdx, entries: [] }]);
@@ -281,7 +281,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
       'the simulated clients keep writing, and a node keeps log below its own snapshots (L7)',
     edits: [
       {
-        file: 'src/core/logic/omnipaxos/roles/leader.ts',
+        file: 'src/core/log/omnipaxos/roles/leader.ts',
         find: `      offerSnapshot(this.#context, pid);`,
         replace: `      if (log.compactedIdx < log.acceptedIdx) offerSnapshot(this.#context, pid);`,
       },
@@ -305,10 +305,10 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     title: 'a node sends its damaged snapshot again and again, and a lagging node never catches up',
     takenFrom: 'D42',
     unseenBySimulator:
-      'the damage must hit a snapshot that a peer then fetches; test/tools/simulator/snapshots.test.ts scripts that',
+      'the damage must hit a snapshot that a peer then fetches; test/lab/simulator/snapshots.test.ts scripts that',
     edits: [
       {
-        file: 'src/core/runtime/replica/snapshot/stored-snapshot.ts',
+        file: 'src/core/node/replica/snapshot/stored-snapshot.ts',
         find: `else if (isIntactChunk(bytes, info.snapshotIdx, number)) done(bytes);`,
         replace: `else if (bytes.length > 0) done(bytes);`,
       },
@@ -336,14 +336,14 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'omnikv 0.6.0, rule X9',
     edits: [
       {
-        file: 'src/core/runtime/replica/snapshot/snapshot-source.ts',
+        file: 'src/core/node/replica/snapshot/snapshot-source.ts',
         find: 'request.snapshotIdx < (info?.snapshotIdx ?? 0)',
         replace: 'false',
       },
     ],
     unseenBySimulator: 'few seeds have a lone member, long links and a fast writer together',
     async kill(load) {
-      (await load<typeof Distant>('test/tools/simulator/distant-learner.ts')).joinsBusyLoneMember();
+      (await load<typeof Distant>('test/lab/simulator/distant-learner.ts')).joinsBusyLoneMember();
     },
   },
 ];

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Rule from '../../../src/core/runtime/embedded/admission-rule.ts';
-import type * as Confirm from '../../../src/core/runtime/embedded/confirm-cluster.ts';
-import type * as Contact from '../../../src/core/runtime/embedded/node-contact.ts';
-import type * as Check from '../../tools/simulator/command-check.ts';
+import type * as Rule from '../../../src/features/machine/embedded/admission-rule.ts';
+import type * as Confirm from '../../../src/features/machine/embedded/confirm-cluster.ts';
+import type * as Contact from '../../../src/features/machine/embedded/node-contact.ts';
+import type * as Check from '../../lab/simulator/command-check.ts';
 import type { Mutant } from '../mutant.ts';
 
 export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
@@ -15,14 +15,14 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F2',
     edits: [
       {
-        file: 'src/core/logic/machine/machine-state.ts',
+        file: 'src/features/machine/state/machine-state.ts',
         find: "if (outcome.kind === 'threw') this.rollBack();\n    else ",
         replace: '',
       },
     ],
     unseenBySimulator: 'the hunt runs only the store; with a machine, invariant 31 notices it',
     async kill(load) {
-      const { CommandCheck } = await load<typeof Check>('test/tools/simulator/command-check.ts');
+      const { CommandCheck } = await load<typeof Check>('test/lab/simulator/command-check.ts');
       const machine = {
         name: 'half/1',
         initial: () => ({ count: 0 }),
@@ -54,7 +54,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rules F3 and P10',
     edits: [
       {
-        file: 'src/core/runtime/embedded/admission-rule.ts',
+        file: 'src/features/machine/embedded/admission-rule.ts',
         find: 'if (founders[pid] === dirId)',
         replace: 'if (pid in founders)',
       },
@@ -62,7 +62,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the simulator never starts a node on an empty disk under an old id',
     async kill(load) {
       const { decideAdmission } = await load<typeof Rule>(
-        'src/core/runtime/embedded/admission-rule.ts',
+        'src/features/machine/embedded/admission-rule.ts',
       );
       const own = { machineName: 'bank/1', dirId: 'new', pids: [1, 2] };
       const peer = { ...own, dirId: 'b', founders: { 1: 'old', 2: 'b' } };
@@ -75,7 +75,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F12',
     edits: [
       {
-        file: 'src/core/runtime/embedded/confirm-cluster.ts',
+        file: 'src/features/machine/embedded/confirm-cluster.ts',
         find: 'suspects.every(({ isStarting }) => isStarting)',
         replace: 'true',
       },
@@ -83,7 +83,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the simulator has one cluster',
     async kill(load) {
       const { examinePeers } = await load<typeof Confirm>(
-        'src/core/runtime/embedded/confirm-cluster.ts',
+        'src/features/machine/embedded/confirm-cluster.ts',
       );
       const stray = { dirId: 'b', pids: [1, 2, 3], founders: { 1: 'a', 2: 'b', 3: 'c' } };
       const healthy = { ...stray, founders: { 1: 'x', 2: 'y', 3: 'z' } };
@@ -101,7 +101,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F13',
     edits: [
       {
-        file: 'src/core/runtime/embedded/admission-rule.ts',
+        file: 'src/features/machine/embedded/admission-rule.ts',
         find: 'answer.sourceId !== own.sourceId',
         replace: 'false',
       },
@@ -109,7 +109,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: "the simulator does not restore a user's machine",
     async kill(load) {
       const { decideAdmission } = await load<typeof Rule>(
-        'src/core/runtime/embedded/admission-rule.ts',
+        'src/features/machine/embedded/admission-rule.ts',
       );
       const own = { machineName: 'bank/1', dirId: 'a', pids: [1, 2], sourceId: 'monday' };
       const peer = { ...own, dirId: 'b', sourceId: 'tuesday' };
@@ -122,7 +122,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F13',
     edits: [
       {
-        file: 'src/core/runtime/embedded/node-contact.ts',
+        file: 'src/features/machine/embedded/node-contact.ts',
         find: 'if (origin === undefined) return settings;',
         replace: 'if (true) return settings;',
       },
@@ -130,7 +130,7 @@ export const USER_MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the simulator has no handshakes',
     async kill(load) {
       const { handshakeOf } = await load<typeof Contact>(
-        'src/core/runtime/embedded/node-contact.ts',
+        'src/features/machine/embedded/node-contact.ts',
       );
       const old = { clusterId: '0'.repeat(32), credentials: undefined };
       const origin = { sourceId: 'monday', atMs: 1, countsDowntime: true };

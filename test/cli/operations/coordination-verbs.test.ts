@@ -1,16 +1,16 @@
 /** The verbs for expiry, transactions and the quota, typed into a shell over a state machine. */
 
-import { quotaProblem } from '../../../src/core/management/admin/findings/readings/resources.ts';
+import { quotaProblem } from '../../../src/features/monitor/findings/readings/resources.ts';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ShellRun } from '../../../src/cli/operations/shell-run.ts';
 import { entryToJson, entryToLine } from '../../../src/cli/views/log-entry.ts';
-import { storeOf } from '../../../src/core/management/admin/status/store-usage.ts';
-import type { Client, Operation, Request } from '../../../src/core/runtime/client/index.ts';
+import { storeOf } from '../../../src/core/admin/status/store-usage.ts';
+import type { Client, Operation, Request } from '../../../src/core/client/index.ts';
 import { OmnikvError } from '../../../src/core/base/errors.ts';
-import { KvStateMachine } from '../../../src/core/logic/kv/kv-state-machine.ts';
-import { timeLeftMs } from '../../../src/core/logic/kv/model/expiry.ts';
-import { encodeCommand } from '../../../src/core/logic/kv/operations/command-codec.ts';
-import { nonceOf } from '../../logic/kv/arbitraries.ts';
+import { KvStateMachine } from '../../../src/core/store/kv/kv-state-machine.ts';
+import { timeLeftMs } from '../../../src/core/store/kv/model/expiry.ts';
+import { encodeCommand } from '../../../src/core/store/kv/operations/command-codec.ts';
+import { nonceOf } from '../../core/store/kv/arbitraries.ts';
 import { memoryOutput } from '../../support/memory-output.ts';
 
 let state: KvStateMachine;

@@ -5,9 +5,9 @@
 import { expect, it } from 'vitest';
 
 import { runOperation, type Outcome } from '../../../src/cli/operations/operation-outcome.ts';
-import type { Client, Value } from '../../../src/core/runtime/client/index.ts';
+import type { Client, Value } from '../../../src/core/client/index.ts';
 import { UnknownOutcomeError } from '../../../src/core/base/errors.ts';
-import type { Operation } from '../../../src/core/logic/kv/operations/index.ts';
+import type { Operation } from '../../../src/core/store/kv/operations/index.ts';
 
 it('a write that the cluster no longer remembers is unknown, and only a read can resolve it (K3)', async () => {
   const expired = new UnknownOutcomeError('forgotten', {

@@ -8,8 +8,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { readFlagText } from '../../../src/cli/operations/read-input.ts';
 import { readToken } from '../../../src/cli/operations/read-token.ts';
-import { readBackupAccess } from '../../../src/core/tools/archive/backup-access.ts';
-import { createKeyFile, readKeyFile } from '../../../src/core/tools/object-store/key-file.ts';
+import { readBackupAccess } from '../../../src/features/backup/archive/backup-access.ts';
+import { createKeyFile, readKeyFile } from '../../../src/features/backup/object-store/key-file.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-secret-files-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { ShellRun } from '../../../src/cli/operations/shell-run.ts';
-import type { Client, Request } from '../../../src/core/runtime/client/index.ts';
+import type { Client, Request } from '../../../src/core/client/index.ts';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
 import { memoryOutput } from '../../support/memory-output.ts';
 

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { argument } from '../../../src/cli/syntax/fields.ts';
 import { decodeText, numberArgument, typedValue } from '../../../src/cli/base/value-argument.ts';
 import { OmnikvError } from '../../../src/core/base/errors.ts';
-import { MAX_U64 } from '../../../src/core/runtime/client/index.ts';
+import { MAX_U64 } from '../../../src/core/client/index.ts';
 
 function errorOf(work: () => unknown): OmnikvError {
   try {

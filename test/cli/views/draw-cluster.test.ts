@@ -9,9 +9,9 @@ import {
   hasOddLink,
   shortFault,
 } from '../../../src/cli/views/draw-cluster.ts';
-import { sentenceOn } from '../../../src/core/management/admin/index.ts';
-import { overviewOf } from '../../../src/core/management/admin/status/cluster-overview.ts';
-import { NO_FAULT } from '../../../src/core/logic/wire/link-fault.ts';
+import { sentenceOn } from '../../../src/core/admin/index.ts';
+import { overviewOf } from '../../../src/core/admin/status/cluster-overview.ts';
+import { NO_FAULT } from '../../../src/core/store/wire/link-fault.ts';
 import { labPicture, labSummary, labStatus, type Lab } from '../../support/lab-status.ts';
 
 function draw(lab: Lab): string {

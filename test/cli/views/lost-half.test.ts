@@ -3,15 +3,12 @@
 import { expect, it } from 'vitest';
 
 import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.ts';
-import { renderSteps } from '../../../src/cli/views/recovery-steps.ts';
+import { renderSteps } from '../../../src/features/backup/cli/recovery-steps.ts';
 import { SHELL } from '../../../src/core/base/advice/index.ts';
-import type { LinkStatus, NodeStatus } from '../../../src/core/logic/wire/node-status.ts';
-import { failedDialsOf } from '../../../src/core/management/admin/diagnosis/connections.ts';
-import { lostHalfOf } from '../../../src/core/management/admin/diagnosis/lost-half.ts';
-import type {
-  ClusterExplanation,
-  ClusterStatus,
-} from '../../../src/core/management/admin/index.ts';
+import type { LinkStatus, NodeStatus } from '../../../src/core/store/wire/node-status.ts';
+import { failedDialsOf } from '../../../src/core/admin/diagnosis/connections.ts';
+import { lostHalfOf } from '../../../src/core/admin/diagnosis/lost-half.ts';
+import type { ClusterExplanation, ClusterStatus } from '../../../src/core/admin/index.ts';
 import { configurationOf } from '../../support/abandonment.ts';
 
 /** What `why` adds for nodes in these states, if the running ones report `link` for all others. */

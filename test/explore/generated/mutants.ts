@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { compareBallots } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import { compareBallots } from '../../../src/core/log/omnipaxos/model/ballot.ts';
 import { loadProtocol, PROTOCOL_FOLDER, ROOT, type Protocol } from '../model/load-protocol.ts';
 import { comparisonsIn, type Comparison } from './comparisons.ts';
 

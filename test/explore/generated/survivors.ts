@@ -1,6 +1,6 @@
 /**
  * Why no scenario is recorded for a generated mutant. These reasons are model-labelled arguments from
- * the source, not proofs. The tests that they name are in test/logic/omnipaxos/.
+ * the source, not proofs. The tests that they name are in test/core/log/omnipaxos/.
  */
 
 interface Reason {

@@ -1,13 +1,13 @@
 /** A storage that keeps one version of its contents for each batch that a power cut can lose. */
 
 import type { Configuration } from '../../../src/core/base/membership.ts';
-import { applyBatch, EMPTY_STATE } from '../../../src/core/io/storage/format/stored-state.ts';
-import type { SnapshotInfo } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { applyBatch, EMPTY_STATE } from '../../../src/core/log/storage/format/stored-state.ts';
+import type { SnapshotInfo } from '../../../src/core/log/omnipaxos/model/messages.ts';
 import type {
   Storage,
   StorageBatch,
   StoredState,
-} from '../../../src/core/logic/omnipaxos/model/storage-port.ts';
+} from '../../../src/core/log/omnipaxos/model/storage-port.ts';
 import type { Entry } from './inputs.ts';
 
 /** The protocol passes a snapshot's description on unchanged, so it can carry the contents too. */

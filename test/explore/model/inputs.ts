@@ -1,9 +1,9 @@
 /** Everything that can happen to one server. */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
-import type { StopSign } from '../../../src/core/logic/omnipaxos/model/stop-sign.ts';
-import type { NextMembers } from '../../../src/core/logic/omnipaxos/reconfiguration.ts';
+import type { Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/log/omnipaxos/model/messages.ts';
+import type { StopSign } from '../../../src/core/log/omnipaxos/model/stop-sign.ts';
+import type { NextMembers } from '../../../src/core/log/omnipaxos/reconfiguration.ts';
 
 /** The entry `2b` is the second one that server 2 has appended. */
 export type Entry = string | { readonly stopSign: StopSign };

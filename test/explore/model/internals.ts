@@ -4,15 +4,15 @@
  * with a TypeError, or stops exposing a mutant.
  */
 
-import type { Configurations } from '../../../src/core/logic/omnipaxos/configurations.ts';
-import type { ReplicatedLog } from '../../../src/core/logic/omnipaxos/log/replicated-log.ts';
-import type { Ballot, Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
-import type { Narrowing } from '../../../src/core/logic/omnipaxos/narrowing.ts';
-import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
-import type { Leader } from '../../../src/core/logic/omnipaxos/roles/leader.ts';
-import type { Participant } from '../../../src/core/logic/omnipaxos/roles/participant.ts';
-import type { ProtocolContext } from '../../../src/core/logic/omnipaxos/roles/protocol-context.ts';
+import type { Configurations } from '../../../src/core/log/omnipaxos/configurations.ts';
+import type { ReplicatedLog } from '../../../src/core/log/omnipaxos/log/replicated-log.ts';
+import type { Ballot, Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/log/omnipaxos/model/messages.ts';
+import type { Narrowing } from '../../../src/core/log/omnipaxos/narrowing.ts';
+import type { OmniPaxos } from '../../../src/core/log/omnipaxos/omnipaxos.ts';
+import type { Leader } from '../../../src/core/log/omnipaxos/roles/leader.ts';
+import type { Participant } from '../../../src/core/log/omnipaxos/roles/participant.ts';
+import type { ProtocolContext } from '../../../src/core/log/omnipaxos/roles/protocol-context.ts';
 import type { Entry } from './inputs.ts';
 
 export interface OpenNode extends OmniPaxos<Entry> {

@@ -1,7 +1,7 @@
 /** The safety properties. They use what the servers have decided and what their disks hold. */
 
 import type { Membership } from '../../../src/core/base/membership.ts';
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
 import { formatLog, nameOf, type Entry } from './inputs.ts';
 
 export class Violation extends Error {}

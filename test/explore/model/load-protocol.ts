@@ -9,13 +9,13 @@ import { readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { rolldown, type Plugin } from 'rolldown';
 
-import type { OmniPaxos } from '../../../src/core/logic/omnipaxos/omnipaxos.ts';
-import type { requestDecided } from '../../../src/core/logic/omnipaxos/roles/decided-transfer.ts';
+import type { OmniPaxos } from '../../../src/core/log/omnipaxos/omnipaxos.ts';
+import type { requestDecided } from '../../../src/core/log/omnipaxos/roles/decided-transfer.ts';
 import { applyEdits } from '../../bugbank/mutant-plugin.ts';
 import type { Edit } from '../../bugbank/mutant.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../../..');
-export const PROTOCOL_FOLDER = 'src/core/logic/omnipaxos';
+export const PROTOCOL_FOLDER = 'src/core/log/omnipaxos';
 
 export interface Protocol {
   readonly OmniPaxos: typeof OmniPaxos;

@@ -5,8 +5,8 @@
  * connections, so they must find each other with their own heartbeats and requests.
  */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import type { Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/log/omnipaxos/model/messages.ts';
 import type { Entry } from './inputs.ts';
 import { areCompatible, mostDecided, Violation } from './invariants.ts';
 import { ELECTION_TICKS, type Server, type Setup } from './server.ts';

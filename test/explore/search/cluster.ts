@@ -8,7 +8,7 @@
  * The search overwrites two of these objects millions of times, so they allocate nothing.
  */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
 import type { ServerState, ServerStates, StepId } from './server-states.ts';
 
 /** Step ids are stored in 16 bits. */

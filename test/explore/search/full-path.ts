@@ -1,6 +1,6 @@
 /** Turns a path of the search into steps that real servers can take one after another. */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
 import type { Step } from '../model/inputs.ts';
 import { Cluster } from './cluster.ts';
 import type { ServerState, ServerStates, StepId } from './server-states.ts';

@@ -1,8 +1,8 @@
 /** Visits every state of a scenario, breadth first, so that a finding has a short path. */
 
 import type { Membership } from '../../../src/core/base/membership.ts';
-import { ballotsEqual, type Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { MessageBody } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+import { ballotsEqual, type Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
+import type { MessageBody } from '../../../src/core/log/omnipaxos/model/messages.ts';
 import { isAction, type Entry, type Step } from '../model/inputs.ts';
 import { checkCluster, mostDecided, Violation } from '../model/invariants.ts';
 import { Stall } from '../model/recovery.ts';

@@ -6,7 +6,7 @@
  * be copied, so it is rebuilt by repeating the inputs that first led to its state.
  */
 
-import type { Pid } from '../../../src/core/logic/omnipaxos/model/ballot.ts';
+import type { Pid } from '../../../src/core/log/omnipaxos/model/ballot.ts';
 import { ACTIONS, type Action, type Entry, type Input, type Step } from '../model/inputs.ts';
 import { Violation, type Observed } from '../model/invariants.ts';
 import { limitOf, pidsOf, type Scenario } from '../model/scenario.ts';

@@ -9,8 +9,8 @@ import {
   ballotsEqual,
   compareBallots,
   type Ballot,
-} from '../../../src/core/logic/omnipaxos/model/ballot.ts';
-import type { Message } from '../../../src/core/logic/omnipaxos/model/messages.ts';
+} from '../../../src/core/log/omnipaxos/model/ballot.ts';
+import type { Message } from '../../../src/core/log/omnipaxos/model/messages.ts';
 import type { Entry } from '../model/inputs.ts';
 import type { Server } from '../model/server.ts';
 

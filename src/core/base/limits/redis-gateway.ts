@@ -5,7 +5,7 @@ import { KiB, MiB } from './units.ts';
 /**
  * The limits on one Redis command or transaction. The bytes are those of all arguments: four of the
  * largest values, and 1 MiB for their keys. A gateway with little memory lowers these and the other
- * limits on its memory (`redis-gateway/model/memory-limits.ts`, G2).
+ * limits on its memory (`redis/gateway/model/memory-limits.ts`, G2).
  */
 export const MAX_REDIS_ARGUMENTS = 16_777_216;
 export const MAX_REDIS_COMMAND_BYTES = 257 * MiB;

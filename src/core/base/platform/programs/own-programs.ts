@@ -1,0 +1,91 @@
+/**
+ * Finds Node.js and omnikv's files anew for each child process, because a node runs for months, and
+ * an upgrade or a deployment may remove the ones that it was started from.
+ */
+
+import { access } from 'node:fs/promises';
+import { resolve } from 'node:path';
+
+import { advice, UPGRADE_NODES } from '../../advice/index.ts';
+import { OmnikvError } from '../../errors.ts';
+import { packagePath } from '../../package-path.ts';
+import { workingDirectory } from '../surroundings.ts';
+import { OLDEST_NODE } from '../node/node-version.ts';
+import { otherRuntime } from '../node/other-runtime.ts';
+import { findNode, type FoundNode } from './find-node.ts';
+import { findPackageLink } from './package-link.ts';
+
+export interface OwnProgram extends FoundNode {
+  readonly script: string;
+}
+
+let link: string | undefined;
+
+/** The first call must precede the next deployment, after which the link leads elsewhere. */
+function packageLink(): string {
+  const root = packagePath('.');
+  link ??=
+    findPackageLink(root, {
+      script: process.argv[1] ?? root,
+      workingDirectory: workingDirectory(),
+      shellDirectory: process.env.PWD ?? workingDirectory(),
+      inherited: process.env.OMNIKV_INTERNAL_PACKAGE,
+    }) ?? root;
+  return link;
+}
+
+/** The environment with which a child process can find the package for its own children. */
+export function packageVariables(): Readonly<Record<string, string>> {
+  return packageLink() === packagePath('.') ? {} : { OMNIKV_INTERNAL_PACKAGE: packageLink() };
+}
+
+/**
+ * `path` is relative to omnikv's package.json. Rejects with `OMNIKV_IO` if the file or Node.js is
+ * gone, and with `OMNIKV_UNSUPPORTED_PLATFORM` under Bun without a Node.js.
+ */
+export async function findProgram(path: string): Promise<OwnProgram> {
+  const scripts = [packagePath('.'), packageLink()].map((root) => resolve(root, path));
+  const node = await findNode();
+  if (node === undefined) throw missingNode();
+  for (const script of scripts) {
+    if (
+      await access(script).then(
+        () => true,
+        () => false,
+      )
+    )
+      return { ...node, script };
+  }
+  throw removed(`omnikv is no longer installed in ${packagePath('.')}`);
+}
+
+/** Shell code that executes the program of `deferredProgram`. Its arguments may follow. */
+export const EXEC_PROGRAM = `[ -x "$NODE" ] || NODE=node
+[ -e "$SCRIPT" ] || SCRIPT=$LINKED_SCRIPT
+exec "$NODE" "$SCRIPT"`;
+
+/** Returns the variables for a shell that runs `EXEC_PROGRAM` after this process has died. */
+export async function deferredProgram(path: string): Promise<Readonly<Record<string, string>>> {
+  const { node, script } = await findProgram(path);
+  return { NODE: node, SCRIPT: script, LINKED_SCRIPT: resolve(packageLink(), path) };
+}
+
+function missingNode(): OmnikvError {
+  const runtime = otherRuntime();
+  const lack = `the PATH has no Node.js ${OLDEST_NODE} or later`;
+  if (runtime === undefined) return removed(`${process.execPath} was removed, and ${lack}`);
+  const message = `omnikv's processes cannot run under ${runtime}, and ${lack}`;
+  return new OmnikvError('OMNIKV_UNSUPPORTED_PLATFORM', message, {
+    suggestions: [
+      `Install Node.js ${OLDEST_NODE}. Your own program can still run under ${runtime}.`,
+    ],
+  });
+}
+
+function removed(message: string): OmnikvError {
+  return new OmnikvError('OMNIKV_IO', message, {
+    suggestions: [
+      advice`Restart that process from the present installation. If it is a node: ${UPGRADE_NODES}`,
+    ],
+  });
+}

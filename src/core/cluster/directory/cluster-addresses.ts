@@ -1,0 +1,108 @@
+/**
+ * Builds the address book of a cluster from what this host has stored: the seeds, the credentials,
+ * and the members that were last seen. All clients of one `ClusterLocation` share a book.
+ */
+
+import { readCredentials } from '../../../features/hosts/certificates/credentials.ts';
+import { AddressBook, type MemberList } from '../../client/dispatch/address-book.ts';
+import type { ClusterLayout } from '../../config/cluster-layout.ts';
+import { formatEndpoint } from '../../base/endpoint.ts';
+import { OmnikvError } from '../../base/errors.ts';
+import type { Credentials } from '../../base/identity.ts';
+import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file-system.ts';
+import {
+  isRemote,
+  type Cluster,
+  type ClusterLocation,
+  type RemoteCluster,
+} from './find-cluster.ts';
+import { readKnownMembers, readStoredMembers, writeKnownMembers } from './known-members.ts';
+
+/** The keys are parts that the copies of a `ClusterLocation` share. */
+const books = new WeakMap<object, AddressBook>();
+
+export function addressBookOf(location: ClusterLocation): AddressBook {
+  const key = isRemote(location) ? location.seeds : location.layout;
+  const book = books.get(key) ?? (isRemote(location) ? guestBook(location) : hostBook(location));
+  books.set(key, book);
+  return book;
+}
+
+function guestBook({ clusterId, seeds, credentialsPath, layout }: RemoteCluster): AddressBook {
+  const read = credentialsReader();
+  return new AddressBook({
+    seeds,
+    known: layout && readKnownMembers(layout, clusterId),
+    isNetworked: () => true,
+    credentials: () => read(credentialsPath),
+    onChange: layout && ((list: MemberList) => writeKnownMembers(layout, clusterId, list)),
+  });
+}
+
+/** A command on a node's host presents that node's certificate, which has admin rights. */
+function hostBook(cluster: Cluster): AddressBook {
+  const { layout } = cluster;
+  const read = credentialsReader();
+  const holders = () => cluster.pids.filter((pid) => hasCredentials(layout, pid));
+  // The certificate of a removed node is rejected, so prefer one of a member.
+  const isListed = (pid: number) => book.members.some((member) => member.pid === pid);
+  const preferred = (): number | undefined => holders().find(isListed) ?? holders().at(-1);
+  const book: AddressBook = new AddressBook({
+    local: layout.endpoints(),
+    seeds: [],
+    known: holders().length === 0 ? undefined : readStoredMembers(cluster),
+    isNetworked: () => holders().length > 0,
+    credentials: () => {
+      const pid = preferred();
+      if (pid !== undefined) return read(layout.nodeCredentialsFile(pid), layout.authorityFile);
+      const message = `no node in ${layout.directory} has a certificate to reach other hosts with`;
+      throw new OmnikvError('OMNIKV_NO_CREDENTIALS', message);
+    },
+    // A stopped node does not learn of its removal, so the stored members may still list it.
+    spareCredentials: () => {
+      const others = holders().filter((pid) => pid !== preferred());
+      return others.flatMap((pid) => credentialsIfValid(layout, pid) ?? []);
+    },
+  });
+  return book;
+}
+
+function credentialsIfValid(layout: ClusterLayout, pid: number): Credentials | undefined {
+  try {
+    return readCredentials(layout.nodeCredentialsFile(pid), layout.authorityFile);
+  } catch (error) {
+    if (error instanceof OmnikvError) return undefined;
+    throw error;
+  }
+}
+
+function hasCredentials(layout: ClusterLayout, pid: number): boolean {
+  return fileVersionOf(layout.nodeCredentialsFile(pid)) !== undefined;
+}
+
+/** Returns a `readCredentials` that parses again only after the file was replaced or changed. */
+function credentialsReader(): typeof readCredentials {
+  let last: { readonly fileVersion: string; readonly credentials: Credentials } | undefined;
+  return (path, authorityPath) => {
+    const fileVersion = `${fileVersionOf(path)} ${authorityPath && fileVersionOf(authorityPath)}`;
+    if (last?.fileVersion !== fileVersion)
+      last = { fileVersion, credentials: readCredentials(path, authorityPath) };
+    return last.credentials;
+  };
+}
+
+/** Undefined if the file is missing or inaccessible. */
+export function fileVersionOf(path: string): string | undefined {
+  try {
+    const status = fileSystem.status(path);
+    return status && `${status.identity} ${status.changedAt}`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The addresses of the members as they were last seen, or else the seeds. */
+export function knownAddresses(cluster: RemoteCluster): readonly string[] {
+  const addresses = addressBookOf(cluster).members.flatMap(({ address }) => address ?? []);
+  return addresses.length > 0 ? addresses : cluster.seeds.map(formatEndpoint);
+}

@@ -1,0 +1,258 @@
+/**
+ * Decides which paths of a cluster directory a command may change (S15).
+ *
+ * An application may keep its own files in `config/`, `data/`, `logs/`, `run/` and `tls/`. A path
+ * therefore belongs to the cluster only if the table below has its exact name, and if that row's proof
+ * accepts it. Every command that removes, moves or replaces such a path, or changes its mode, asks here.
+ */
+
+import { join } from 'node:path';
+
+import { nameTaken } from '../../base/name-taken.ts';
+import { FOLDERS, type ClusterLayout } from '../../config/cluster-layout.ts';
+import { crashFileOf } from '../../base/platform/node/file-logger.ts';
+import { listIfThere } from './cluster-files.ts';
+import { Evidence, PROOFS, type Owner, type Proof } from './file-proofs.ts';
+import type { Place } from './find-cluster.ts';
+
+export { FOLDERS };
+
+/**
+ * - `cluster`: identifies the cluster or holds its data. `--force` moves it aside.
+ * - `settings`: configures the gateway or the backup, and outlives `--force`.
+ * - `runtime`: is worth nothing without the cluster.
+ * - `rescue`: is staged by a rescue, and may be the only copy of the data.
+ * - `setAside`: was moved aside earlier, and is never moved or removed again.
+ */
+export type Role = 'cluster' | 'settings' | 'runtime' | 'rescue' | 'setAside';
+
+export interface Entry {
+  readonly path: string;
+  /** The path relative to the cluster directory. */
+  readonly name: string;
+  readonly owner: Owner;
+  /** Undefined if omnikv does not use the name. */
+  readonly role: Role | undefined;
+  /** The node that the name refers to, if any. */
+  readonly pid: number | undefined;
+}
+
+type Row = readonly [name: string, role: Role, proof: Proof];
+
+const NODE = String.raw`node(?<pid>[1-9]\d{0,9})`;
+const GATEWAY = String.raw`redis(?:[1-9]\d{0,9})?`;
+
+/** Each name is a regular expression for a whole path, in which a dot stands only for itself. */
+const TABLE: readonly Row[] = [
+  ['config/cluster.toml', 'cluster', PROOFS.marker],
+  ['config/cluster.toml.(?:destroyed|dev|origin)', 'runtime', PROOFS.uniqueName],
+  [`config/${NODE}.toml`, 'cluster', PROOFS.nodeSettings],
+  ['config/founding', 'runtime', PROOFS.empty],
+  ['config/redis.toml', 'settings', PROOFS.gatewaySettings],
+  ['config/gateway.password', 'settings', PROOFS.password],
+  ['config/backup.toml', 'settings', PROOFS.backupSettings],
+  ['config/backup.disks', 'settings', PROOFS.archiverFile(/^\{"\/[^"]*":"\//)],
+
+  [`data/${NODE}`, 'cluster', PROOFS.nodeData],
+  [`data/${NODE}.next`, 'runtime', PROOFS.link],
+  [`data/${NODE}.tmp`, 'cluster', PROOFS.unfinishedData],
+  [`data/${NODE}.members.json(?:.tmp)?`, 'cluster', PROOFS.nodeFile(/"configurationId"/)],
+  ['data/rescue/committed.json', 'rescue', PROOFS.rescueMarker],
+  ['data/rescue/(?:new|old)', 'rescue', PROOFS.stagedFolder],
+  [String.raw`data/old-\d{8}T\d{6}(?:-\d+)?`, 'setAside', PROOFS.uniqueName],
+
+  [`logs/${NODE}.log(?:.1|.stderr)?`, 'runtime', PROOFS.nodeLog],
+  [`logs/${GATEWAY}.log(?:.1)?`, 'runtime', PROOFS.gatewayLog],
+  [`logs/${GATEWAY}.log.stderr`, 'runtime', PROOFS.gatewayOutput],
+  ['logs/backup.log(?:.1)?', 'runtime', PROOFS.archiverLog],
+  ['logs/backup.log.stderr', 'runtime', PROOFS.archiverOutput],
+
+  [`run/${NODE}(?:.spawn)?.json`, 'runtime', PROOFS.nodeFile(/"osPid"/)],
+  [`run/${NODE}.failure.json`, 'runtime', PROOFS.nodeFile(/"OMNIKV_/)],
+  [`run/${NODE}.supervisor.json`, 'runtime', PROOFS.nodeFile(/"hasMembers"/)],
+  [`run/${NODE}.(?:starved|verify)`, 'runtime', PROOFS.empty],
+  [String.raw`run/(?:${NODE}|${GATEWAY}|probe\d+).sock`, 'runtime', PROOFS.socket],
+  [`run/${GATEWAY}.json`, 'runtime', PROOFS.gatewayFile(/"osPid"/)],
+  [`run/${GATEWAY}.report(?:.json)?`, 'runtime', PROOFS.gatewayFile(/^\{.*\} +$/)],
+  ['run/backup.state', 'runtime', PROOFS.archiverFile(/"osPid"/)],
+  ['run/cli.lock', 'runtime', PROOFS.lock],
+  ['run/cli.lock.json', 'runtime', PROOFS.clusterFile(/"osPid"/)],
+  ['run/links.json', 'runtime', PROOFS.clusterFile(/"faults"/)],
+  ['run/sockets', 'runtime', PROOFS.clusterFile(/^\/.*\/omnikv-[0-9a-f]{16}$/m)],
+  ['run/unused', 'runtime', PROOFS.empty],
+  ['run/members.json', 'runtime', PROOFS.knownMembers],
+  ['run/dashboard.json', 'runtime', PROOFS.content(/^\{"port":|"osPid"/)],
+  ['run/dashboard.writers', 'runtime', PROOFS.content(/^\[[\d,]*\]$/m)],
+
+  ['tls/ca.pem', 'cluster', PROOFS.authority],
+  ['tls/ca.key', 'cluster', PROOFS.authorityKey],
+  ['tls/(?:phase.json|ca.tmp)', 'cluster', PROOFS.rotationFile],
+  [String.raw`tls/ca-(?:\d+-[0-9a-f]{64}|omnikv-draft).key`, 'cluster', PROOFS.uniqueName],
+  ['tls/client.pem', 'cluster', PROOFS.clientCredential],
+  ['tls/join-[0-9a-f]{16}.key', 'runtime', PROOFS.uniqueName],
+];
+
+const ROWS = TABLE.map(([name, role, proof]) => {
+  return { pattern: new RegExp(`^${name.replaceAll('.', '\\.')}$`), role, proof };
+});
+
+/** An atomic write puts the id of its process into the name of its temporary file. */
+const TEMPORARY = /^((?:config|run|data\/rescue)\/.+)\.(\d+)\.tmp$/;
+
+/**
+ * Lists what the cluster's folders hold, without descending into it. The folder of a rescue counts as
+ * one of them. Each entry is examined only when its `owner` is first read.
+ */
+export function listEntries(place: Place, folders: readonly string[] = FOLDERS): readonly Entry[] {
+  const evidence = new Evidence(place);
+  const below = (folder: string): Entry[] => {
+    if (!evidence.isFolder(folder)) return [];
+    const names = listIfThere(place.fileSystem, evidence.pathOf(folder));
+    return names.flatMap((each) => {
+      const name = `${folder}/${each}`;
+      const inner = name === 'data/rescue' ? below(name) : [];
+      return inner.length > 0 ? inner : [entryOf(evidence, name)];
+    });
+  };
+  return folders.flatMap(below);
+}
+
+/** Lists the entries with one of these roles that belong to the cluster. */
+export function listOwn(place: Place, ...roles: readonly Role[]): readonly Entry[] {
+  // Only `runtime` has files in `logs/` and `run/`, which may be another user's after a start as root.
+  const folders = roles.includes('runtime') ? FOLDERS : ['config', 'data', 'tls'];
+  return listEntries(place, folders).filter(
+    (entry) => entry.role !== undefined && roles.includes(entry.role) && entry.owner === 'own',
+  );
+}
+
+/**
+ * Lists what a new cluster replaces. A link to another cluster's data is included, because moving the
+ * link leaves that data in place.
+ */
+export function listReplaced(place: Place): readonly Entry[] {
+  const links = listEntries(place, ['data']).filter(({ owner }) => owner === 'shared');
+  return [...listOwn(place, 'cluster'), ...links];
+}
+
+/** Returns undefined if nothing is at the path, which must be inside the cluster directory. */
+export function ownerOf(place: Place, path: string): Owner | undefined {
+  const evidence = new Evidence(place);
+  const name = place.layout.nameOf(path);
+  if (evidence.status(name) === undefined) return undefined;
+  const { owner } = entryOf(evidence, name);
+  // A concurrent command may have removed its file before the proof could read it.
+  return owner === 'foreign' && evidence.status(name) === undefined ? undefined : owner;
+}
+
+/** Returns the id of the process that wrote the entry, if that is a temporary file of omnikv. */
+export function writerOf({ name, role }: Entry): number | undefined {
+  const digits = TEMPORARY.exec(name)?.[2] ?? /^run\/probe(\d+)\.sock$/.exec(name)?.[1];
+  return role === undefined || digits === undefined ? undefined : Number(digits);
+}
+
+function entryOf(evidence: Evidence, name: string): Entry {
+  const path = evidence.pathOf(name);
+  const finalName = TEMPORARY.exec(name)?.[1] ?? name;
+  const row = ROWS.find(({ pattern }) => pattern.test(finalName));
+  if (row === undefined) return { path, name, owner: 'foreign', role: undefined, pid: undefined };
+  if (finalName !== name) {
+    const role = row.role === 'rescue' ? 'rescue' : 'runtime';
+    return { path, name, owner: 'own', role, pid: undefined };
+  }
+  const digits = row.pattern.exec(name)!.groups?.pid;
+  const pid = digits === undefined ? undefined : Number(digits);
+  let owner: Owner | undefined;
+  return {
+    path,
+    name,
+    role: row.role,
+    pid,
+    get owner() {
+      return (owner ??= row.proof(evidence, name, pid ?? 0));
+    },
+  };
+}
+
+/** Throws `OMNIKV_CLUSTER_EXISTS` if another program's file has one of these paths. */
+export function requireNames(place: Place, paths: readonly string[]): void {
+  const taken = findTaken(place, paths);
+  if (taken !== undefined) throw nameTaken(taken);
+}
+
+export function findTaken(place: Place, paths: readonly string[]): string | undefined {
+  return paths.find((path) => ownerOf(place, path) === 'foreign');
+}
+
+/** Like `requireNames`, for keys. A key that another program also uses can be neither used nor moved. */
+export function requireKeyNames(place: Place): void {
+  const { authorityFile, authorityKeyFile, directory } = place.layout;
+  const others = ['tls/phase.json', 'tls/ca.tmp'].map((name) => join(directory, name));
+  const paths = [authorityFile, authorityKeyFile, ...others];
+  const taken = paths.find((path) => (ownerOf(place, path) ?? 'own') !== 'own');
+  if (taken !== undefined) throw nameTaken(taken);
+}
+
+/** Call this before a gateway is configured. */
+export function requireGatewayNames(place: Place): void {
+  requireNames(place, [place.layout.redisConfigFile, ...gatewayNames(place.layout)]);
+}
+
+/** Call this before a backup is configured. */
+export function requireBackupNames(place: Place): void {
+  requireNames(place, [place.layout.backupConfigFile, ...archiverNames(place.layout)]);
+}
+
+/** The paths that every directory with nodes needs. Any `config/nodeN.toml` would count as a node. */
+export function clusterNames(place: Place): readonly string[] {
+  const { layout } = place;
+  const nodeFiles = listEntries(place, ['config']).filter(({ pid }) => pid !== undefined);
+  return [
+    layout.clusterFile,
+    layout.foundingFile,
+    layout.rescueMarkerFile,
+    layout.cliLockFile,
+    `${layout.cliLockFile}.json`,
+    layout.linksFile,
+    layout.socketPointerFile,
+    layout.unusedFile,
+    ...nodeFiles.map(({ path }) => path),
+  ];
+}
+
+export function nodeNames(layout: ClusterLayout, pid: number): readonly string[] {
+  return [
+    layout.nodeConfigFile(pid),
+    layout.nodeDataDirectory(pid),
+    `${layout.nodeDataDirectory(pid)}.tmp`,
+    `${layout.nodeDataDirectory(pid)}.members.json`,
+    ...withRotated(layout.defaultLogFile(pid)),
+    layout.runFile(pid),
+    layout.spawnFile(pid),
+    layout.failureFile(pid),
+    layout.supervisorFile(pid),
+    layout.starvedFile(pid),
+    layout.verifyRequestFile(pid),
+    join(layout.runDirectory, `node${pid}.sock`),
+  ];
+}
+
+/** The paths that a running gateway writes. */
+export function gatewayNames(layout: ClusterLayout): readonly string[] {
+  return [
+    layout.redisRunFile,
+    layout.redisReportFile,
+    layout.legacyRedisReportFile,
+    join(layout.runDirectory, `${layout.gatewayName}.sock`),
+    ...withRotated(layout.redisLogFile),
+  ];
+}
+
+/** The paths that a running archiver writes. */
+export function archiverNames(layout: ClusterLayout): readonly string[] {
+  return [layout.backupRunFile, layout.backupDisksFile, ...withRotated(layout.backupLogFile)];
+}
+
+function withRotated(logFile: string): readonly string[] {
+  return [logFile, `${logFile}.1`, crashFileOf(logFile)];
+}

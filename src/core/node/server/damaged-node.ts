@@ -1,0 +1,146 @@
+/** What a running node does about damage to its files that it cannot repair (D50, M32). */
+
+import { bytesOfHex } from '../../base/bytes.ts';
+import type { Endpoint } from '../../base/endpoint.ts';
+import type { Credentials } from '../../base/identity.ts';
+import type { LiveNode } from '../../base/live-node.ts';
+import type { Scheduler, Timer } from '../../base/platform/ports/index.ts';
+import { ClientConnection } from '../../transport/client-connection.ts';
+import type { NodeStatus } from '../../store/wire/node-status.ts';
+import type { NodeAccess } from '../../../features/hosts/access/node-access.ts';
+import type { NodeHost } from './node-host.ts';
+
+const ASK_EVERY_MS = 1_000;
+const ASK_MS = 10_000;
+
+export interface DamagedNodeOptions {
+  readonly clusterId: string;
+  readonly pid: number;
+  readonly host: Pick<NodeHost, 'replica' | 'links' | 'dataFiles' | 'withdraw'>;
+  readonly access: Pick<NodeAccess, 'probe' | 'loggedMembers'>;
+  readonly endpointOf: (peer: number) => Endpoint | undefined;
+  readonly credentials: () => Credentials | undefined;
+  readonly scheduler: Scheduler;
+}
+
+export class DamagedNode implements LiveNode {
+  readonly #options: DamagedNodeOptions;
+  /** The members whose last status showed files that they cannot repair either. */
+  readonly #damagedPeers = new Set<number>();
+  /** Ends the request for a member's status that is in flight. */
+  readonly #requests = new Map<number, () => void>();
+  #timer: Timer | undefined;
+  #whyWaiting: string | undefined;
+
+  constructor(options: DamagedNodeOptions) {
+    this.#options = options;
+  }
+
+  get damage(): string | undefined {
+    return this.#options.host.dataFiles.damage;
+  }
+
+  get isWithdrawn(): boolean {
+    return this.#options.host.replica.hasFailed;
+  }
+
+  get memberAddresses(): readonly string[] {
+    const logged = this.#options.access.loggedMembers();
+    return logged.filter(({ pid }) => this.#peers.includes(pid)).map(({ address }) => address);
+  }
+
+  /**
+   * A drain must not count on a node that stores nothing. But if no undamaged member is within reach,
+   * a load balancer would be left without any node, although this one may still serve reads.
+   */
+  get whyNotReady(): string | undefined {
+    const { damage } = this;
+    if (damage === undefined) return undefined;
+    const { links } = this.#options.host;
+    const isIntact = (pid: number): boolean => links.isUp(pid) && !this.#damagedPeers.has(pid);
+    if (!this.isWithdrawn && !this.#peers.some(isIntact)) return undefined;
+    const waiting = this.#whyWaiting && `, and it waits to replace itself: ${this.#whyWaiting}`;
+    return `the node's data is damaged (${damage})${waiting ?? ''}`;
+  }
+
+  start(): void {
+    this.#timer = this.#options.scheduler.after(ASK_EVERY_MS, () => {
+      if (this.damage === undefined) this.#damagedPeers.clear();
+      else for (const pid of this.#peers) this.#askForStatus(pid);
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    for (const end of this.#requests.values()) end();
+  }
+
+  waitsFor(reason: string): void {
+    this.#whyWaiting = reason;
+  }
+
+  async withdrawIfSpare(): Promise<boolean> {
+    const { host, access } = this.#options;
+    if (this.isWithdrawn) return true;
+    const { readQuorumSize = 1, writeQuorumSize = 1 } = host.replica.configuration ?? {};
+    // The others could not elect a leader without this node.
+    if (this.#peers.length < Math.max(readQuorumSize, writeQuorumSize)) return false;
+    const leads = (): boolean => host.replica.status().role === 'leader';
+    const hasLed = leads();
+    // The log is suspended, so this node has no vote on the entry. If it leads, the entry also shows
+    // that its disk has stalled, after which the others elect a successor if they can (E11).
+    const isDecided = await access.probe();
+    return isDecided && !hasLed && !leads() && this.withdraw();
+  }
+
+  /** Withdraws a damaged node, whose memory a backup can then still read. Returns whether it has. */
+  withdraw(): boolean {
+    const { damage } = this;
+    return damage !== undefined && this.#options.host.withdraw(damage);
+  }
+
+  get #peers(): readonly number[] {
+    const { host, pid } = this.#options;
+    return (host.replica.configuration?.members ?? []).filter((member) => member !== pid);
+  }
+
+  /** No message between peers tells of damage, so the node asks as a client does. */
+  #askForStatus(pid: number): void {
+    const { clusterId, host, endpointOf, credentials, scheduler } = this.#options;
+    const endpoint = endpointOf(pid);
+    if (endpoint === undefined || !host.links.isUp(pid) || this.#requests.has(pid)) return;
+    const end = (): void => {
+      timer.cancel();
+      connection.close();
+      this.#requests.delete(pid);
+    };
+    const timer = scheduler.after(ASK_MS, end);
+    const connection: ClientConnection = new ClientConnection({
+      endpoint,
+      clusterId: bytesOfHex(clusterId),
+      credentials: credentials(),
+      pid,
+      scheduler,
+      handlers: {
+        opened: () => void connection.send({ id: 1, deadlineMs: ASK_MS, body: { kind: 'status' } }),
+        replied: ({ body }) => {
+          end();
+          if (body.kind !== 'status') return;
+          if (lacksFiles(JSON.parse(body.json) as NodeStatus)) this.#damagedPeers.add(pid);
+          else this.#damagedPeers.delete(pid);
+        },
+        closed: end,
+        drained: () => undefined,
+      },
+    });
+    this.#requests.set(pid, end);
+  }
+}
+
+function lacksFiles({ conditions }: NodeStatus): boolean {
+  return conditions.some((condition) => {
+    const isStuck = condition.kind === 'filesDeleted' && condition.obstacle !== undefined;
+    return isStuck || condition.kind === 'filesDamaged';
+  });
+}

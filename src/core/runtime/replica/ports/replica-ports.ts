@@ -1,8 +1,0 @@
-import type { Clock, Logger, Scheduler } from '../../../io/platform/ports/index.ts';
-
-/** The services that a replica needs from its host process or from the simulator. */
-export interface ReplicaPorts {
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-}

@@ -1,0 +1,69 @@
+/** Collects the answers of `node.status()` and `statusOf` from the members. */
+
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { compareLogs } from '../../../core/log/omnipaxos/model/ballot.ts';
+import type { Connector } from '../../../core/client/dispatch/connector.ts';
+import { askStatus, type Progress } from './node-contact.ts';
+import type { ClusterStatus, MemberStatus, NodeStatus } from './replicated-node.ts';
+
+export const STATUS_DEADLINE_MS = 1_000;
+
+export interface NodeProgress extends Progress {
+  readonly pid: number;
+}
+
+/** Resolves to undefined if the node does not answer before the signal aborts. */
+export async function askProgress(
+  connector: Connector,
+  pid: number,
+  signal: AbortSignal,
+): Promise<NodeProgress | undefined> {
+  // A node of 0.11.0 tells its index only in the handshake.
+  let appliedIdx = 0;
+  const observed: Connector = (to, handlers) =>
+    connector(to, {
+      ...handlers,
+      opened: (server) => {
+        ({ appliedIdx } = server);
+        handlers.opened(server);
+      },
+    });
+  const status = await askStatus(observed, pid, AbortSignal.any([signal]));
+  if (status instanceof OmnikvError) return undefined;
+  return { pid, appliedIdx, isServing: status.leads !== undefined, ...status.progress };
+}
+
+/** A deposed leader may not know it yet, so of two leaders the one that has applied more counts. */
+export function clusterStatusOf(
+  members: readonly number[],
+  answers: readonly (NodeProgress | undefined)[],
+): ClusterStatus {
+  const all = answers.filter((answer) => answer !== undefined);
+  all.sort((a, b) => b.appliedIdx - a.appliedIdx);
+  const describe = (id: number): MemberStatus => {
+    const appliedIdx = all.find(({ pid }) => pid === id)?.appliedIdx;
+    const lag = appliedIdx === undefined ? undefined : all[0]!.appliedIdx - appliedIdx;
+    return { id, appliedIdx, lag };
+  };
+  // A node may hold acknowledged commands that it does not know to be decided. So the order is that
+  // in which a new leader would adopt the logs.
+  const byLog = all.every(({ log }) => log !== undefined)
+    ? all.toSorted((a, b) => compareLogs(b.log!, a.log!))
+    : all;
+  return {
+    leader: all.find(({ isServing }) => isServing)?.pid,
+    newest: byLog[0]?.pid,
+    members: members.map(describe),
+  };
+}
+
+export function nodeStatusOf(
+  own: NodeProgress,
+  members: readonly number[],
+  answers: readonly (NodeProgress | undefined)[],
+): NodeStatus {
+  const all = [own, ...answers];
+  const newestIdx = Math.max(...all.map((answer) => answer?.appliedIdx ?? 0));
+  const { pid: id, appliedIdx } = own;
+  return { id, appliedIdx, lag: newestIdx - appliedIdx, ...clusterStatusOf(members, all) };
+}

@@ -1,0 +1,82 @@
+/** Readings of the certificate authority and its rotation. */
+
+import { advice, omnikv } from '../../../../core/base/advice/index.ts';
+import { ROTATION_WARNING_MS } from '../../../../core/base/limits.ts';
+import { nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
+import { authorityOf } from '../../../../core/admin/status/authority-status.ts';
+import { together, withVerb, type Facts, type Occurrence, type Reading } from './reading.ts';
+
+const MAX_NAMED_NODES = 8;
+const NEXT_STEP = advice`to see the next step: ${omnikv`authority`}`;
+
+interface KeyHolders {
+  readonly formerKeyHolders: readonly number[];
+  readonly isInherited?: boolean | undefined;
+  readonly rotation?: { readonly formerKeyHolders: readonly number[] } | undefined;
+}
+
+/** Describes the former hosts that can still act as a node, if there are any. */
+export function keyHolderProblem(holders: KeyHolders): Occurrence | undefined {
+  const { formerKeyHolders: nodes, isInherited, rotation } = holders;
+  const former = (pids: readonly number[]): string =>
+    pids.length > MAX_NAMED_NODES ? `${pids.length} former nodes` : `former ${nodeList(pids)}`;
+  if (rotation !== undefined && rotation.formerKeyHolders.length > 0) {
+    return {
+      nodes: rotation.formerKeyHolders,
+      sentence: `${former(rotation.formerKeyHolders)} may have the new authority's key too`,
+      actions: ['finish this rotation, and then rotate again'],
+    };
+  }
+  const subjects = [
+    ...(nodes.length > 0 ? [former(nodes)] : []),
+    ...(isInherited ? ['the hosts from before the restore'] : []),
+  ];
+  if (subjects.length === 0) return undefined;
+  const remedy =
+    rotation === undefined ? omnikv`authority replace --save DIR` : 'finish the open rotation';
+  return {
+    nodes,
+    sentence: `${subjects.join(' and ')} had the authority's key, with which a host can act as any node`,
+    actions: [advice`to retire it: ${remedy}`],
+  };
+}
+
+export const formerHostHasKey: Reading = ({ status }) => {
+  const authority = authorityOf(status);
+  const problem = authority && keyHolderProblem(authority);
+  return problem === undefined ? [] : [problem];
+};
+
+export const rotationStuck: Reading = ({ status }) => {
+  const stuck = status.nodes.flatMap(({ pid, status: node }) => {
+    const problem = node?.authority?.problem;
+    return problem === undefined ? [] : { pid, problem };
+  });
+  return together(stuck, (pids) => ({
+    sentence: `${withVerb(pids, 'holds', 'hold')} up the rotation of the authority`,
+    details: stuck.map(({ pid, problem }) => {
+      return `node ${pid} holds up the rotation of the authority: ${problem}`;
+    }),
+    actions: [NEXT_STEP],
+  }));
+};
+
+/** Undefined if no rotation is open. */
+function rotationAgeMs({ status }: Facts): number | undefined {
+  const rotation = authorityOf(status)?.rotation;
+  return rotation && status.atEpochMs - rotation.startedAtMs;
+}
+
+export const rotationOverdue: Reading = (facts) => {
+  const ageMs = rotationAgeMs(facts) ?? 0;
+  if (ageMs < ROTATION_WARNING_MS) return [];
+  const days = Math.floor(ageMs / 86_400_000);
+  const sentence = `a rotation of the authority began ${days} days ago, and the old key still works`;
+  return [{ sentence, actions: [NEXT_STEP] }];
+};
+
+export const rotationOpen: Reading = (facts) => {
+  if ((rotationAgeMs(facts) ?? Infinity) >= ROTATION_WARNING_MS) return [];
+  const sentence = 'a rotation of the authority is open, and the old key still works';
+  return [{ sentence, actions: [NEXT_STEP] }];
+};

@@ -1,0 +1,106 @@
+/** The overview of the workload: its rates, its queues, slow commands, clients, gateways and the backup. */
+
+import type { JSX } from 'preact';
+
+import type { Point } from '../../dashboard/key-listing.ts';
+import { bytesText, millisecondsText, numberText } from '../draw/format.ts';
+import { Problem } from '../keys/parts.tsx';
+import type { Scene } from '../state/scene.ts';
+import type { Server } from '../state/server.ts';
+import { usePolled } from '../state/use-polled.ts';
+import { Chart, type ChartProps } from './chart.tsx';
+import { ClientsCard } from './clients-card.tsx';
+import { QueuesCard } from './queues-card.tsx';
+import { SlowLogCard } from './slow-log-card.tsx';
+import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.tsx';
+
+interface OverviewProps {
+  readonly server: Server;
+  readonly scenes: readonly Scene[];
+}
+
+const NO_QUERY = {};
+
+export function Overview({ server, scenes }: OverviewProps): JSX.Element {
+  const polled = usePolled(server, 'overview', NO_QUERY);
+  const figures = polled.last?.answer;
+  const latest = scenes.at(-1)!;
+  const series = (valueOf: (scene: Scene) => number | undefined) => ({
+    value: valueOf(latest),
+    points: scenes
+      .map((scene) => [scene.atMs, valueOf(scene)] as const)
+      .filter((point): point is Point => point[1] !== undefined),
+  });
+  const latencies = figures?.latencies ?? [];
+  const latencyMs = polled.problem === undefined ? latencies.at(-1)?.[1] : undefined;
+  return (
+    <main class="overview">
+      <Problem {...polled} />
+      <Figure
+        title="Commands per second"
+        note="through all gateways"
+        format={numberText}
+        {...series(commandRate)}
+      />
+      <Figure
+        title="Latency"
+        note="of a linearizable read"
+        format={millisecondsText}
+        value={latencyMs}
+        points={latencies}
+      />
+      <Figure
+        title="Memory"
+        note={budgetText(latest)}
+        format={bytesText}
+        isBinary
+        {...series((scene) => fullestMemory(scene)?.usedBytes)}
+      />
+      <div class="column wide">
+        <QueuesCard figures={figures} />
+        <SlowLogCard entries={figures?.slowLog} />
+      </div>
+      <div class="column">
+        <ClientsCard {...latest} />
+        <GatewaysCard {...latest} />
+        <BackupCard {...latest} />
+        <ZonesCard {...latest} />
+      </div>
+    </main>
+  );
+}
+
+interface FigureProps extends ChartProps {
+  readonly format: (value: number) => string;
+  readonly title: string;
+  readonly note: string | undefined;
+  readonly value: number | undefined;
+}
+
+function Figure({ title, note, value, points, format, isBinary }: FigureProps): JSX.Element {
+  return (
+    <section class="card figure" aria-label={title}>
+      <h2>{title}</h2>
+      <b>{value === undefined ? '–' : format(value)}</b> <small>{note}</small>
+      <Chart points={points} format={format} isBinary={isBinary} />
+    </section>
+  );
+}
+
+function commandRate({ picture: { gateways = [] } }: Scene): number | undefined {
+  const rates = gateways.flatMap(({ commandsPerSecond }) => commandsPerSecond ?? []);
+  return rates.length === 0 ? undefined : rates.reduce((sum, rate) => sum + rate);
+}
+
+/** The node that is closest to its budget limits the cluster. */
+function fullestMemory({ picture }: Scene) {
+  const all = picture.nodes.flatMap(({ memory }) => memory ?? []);
+  return all.sort((a, b) => b.usedBytes / b.budgetBytes - a.usedBytes / a.budgetBytes)[0];
+}
+
+function budgetText(scene: Scene): string | undefined {
+  const memory = fullestMemory(scene);
+  if (memory === undefined) return undefined;
+  const percent = Math.floor((100 * memory.usedBytes) / memory.budgetBytes);
+  return `of ${bytesText(memory.budgetBytes)} (${percent}%)`;
+}

@@ -1,0 +1,63 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
+import {
+  readMountPoints,
+  storeMountPoint,
+} from '../../../../src/core/cluster/directory/backup-disks.ts';
+import type { Cluster } from '../../../../src/core/cluster/directory/find-cluster.ts';
+import { MountGuard } from '../../../../src/features/backup/archive/mount-guard.ts';
+import { DirectoryStore } from '../../../../src/features/backup/object-store/directory-store.ts';
+import type { ObjectStore } from '../../../../src/features/backup/object-store/store.ts';
+
+function newLayout(): ClusterLayout {
+  const directory = mkdtempSync(join(tmpdir(), 'omnikv-disks-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const layout = new ClusterLayout({ directory, fileSystem });
+  mkdirSync(layout.configDirectory);
+  return layout;
+}
+
+it('waits for the disk although an archive is under its mount point, until that is accepted', async () => {
+  const layout = newLayout();
+  const place = join(layout.directory, 'mount');
+  for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
+  writeFileSync(join(place, 'old.snapshot'), '');
+  storeMountPoint(layout, place, place);
+  const cluster: Partial<Cluster> = { layout, pids: [1], clusterId: 'c' };
+  const guard = new MountGuard(cluster as Cluster, place);
+  await expect(guard.check()).rejects.toThrow('--accept-disk');
+  expect(storeMountPoint(layout, place, undefined)).toBe(place);
+  await expect(guard.check()).resolves.toBeUndefined();
+});
+
+it.each<[string, (store: ObjectStore) => Promise<unknown>]>([
+  ['put', (store) => store.put('1.log', Buffer.from('entries'))],
+  ['list', (store) => store.list()],
+  ['scan', (store) => store.scan(() => undefined)],
+  ['delete', (store) => store.delete('1.log')],
+  ['get', (store) => store.get('1.log')[Symbol.asyncIterator]().next()],
+])('reports an outage if the disk disappears between the check and a %s', async (_, call) => {
+  const layout = newLayout();
+  const place = join(layout.directory, 'mount');
+  for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
+  storeMountPoint(layout, place, place);
+  const cluster: Partial<Cluster> = { layout, pids: [1], clusterId: 'c' };
+  const guard = new MountGuard(cluster as Cluster, place);
+  vi.spyOn(guard, 'check').mockResolvedValueOnce();
+  await expect(call(guard.protect(new DirectoryStore(place)))).rejects.toThrow('is not mounted');
+});
+
+it('keeps the recorded format, and forgets one archive without the others', () => {
+  const layout = newLayout();
+  storeMountPoint(layout, '/mnt/backup/shop', '/mnt/backup');
+  storeMountPoint(layout, '/media/usb', '/media/usb');
+  expect(storeMountPoint(layout, '/media/usb', undefined)).toBe('/media/usb');
+  const fixture = new URL('../../../fixtures/backup.disks', import.meta.url);
+  expect(readFileSync(layout.backupDisksFile)).toEqual(readFileSync(fixture));
+  expect([...readMountPoints(layout)]).toEqual([['/mnt/backup/shop', '/mnt/backup']]);
+});
