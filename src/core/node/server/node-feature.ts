@@ -1,0 +1,4 @@
+/** What a feature adds to a node of the store. */
+export interface NodeFeature {
+  readonly name: string;
+}

@@ -1,0 +1,3 @@
+import type { NodeFeature } from '../../../core/node/server/node-feature.ts';
+
+export const queuesFeature: NodeFeature = { name: 'queues' };
