@@ -11,7 +11,7 @@ export { connect } from './core/api/connect.ts';
 export type { Kv } from './core/client/kv/kv.ts';
 export type { Message, MessageBody } from './core/log/omnipaxos/model/messages.ts';
 export type { OmniPaxosStatus } from './core/log/omnipaxos/omnipaxos.ts';
-export type { OmniPaxosConfigOptions } from './core/config/config-options.ts';
+export type { OmniPaxosConfigOptions } from './core/log/config/config-options.ts';
 export { issueCredentials } from './features/machine/embedded/issue-credentials.ts';
 export { replicate, statusOf } from './features/machine/replicate.ts';
 export type {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { parse } from '@iarna/toml';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { CONFIG_FIELDS } from '../../src/core/config/config-fields.ts';
+import { CONFIG_FIELDS } from '../../src/core/log/config/config-fields.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 async function created(nodeCount: number, ...flags: string[]): Promise<TempCluster> {

@@ -9,7 +9,7 @@ import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../base/text/quanti
 import type { FileSystem } from '../base/platform/ports/index.ts';
 import { PLAIN_VARIABLES, type Variables } from './bucket-variables.ts';
 import type { ClusterLayout } from './cluster-layout.ts';
-import { configError } from './config-problem.ts';
+import { configError } from '../base/settings/config-problem.ts';
 import {
   absolutePath,
   parsedText,
@@ -18,7 +18,7 @@ import {
   textWhere,
   type Settings,
   type ValueRule,
-} from './setting.ts';
+} from '../base/settings/setting.ts';
 import {
   readSettingFlags,
   readSettingsFile,

@@ -11,14 +11,14 @@ import { advice, replaceNodes } from '../base/advice/index.ts';
 import { DEFAULT_SEGMENT_BYTES, TICK_MS } from '../base/limits.ts';
 import type { FileSystem } from '../base/platform/ports/index.ts';
 import type { ClusterLayout } from './cluster-layout.ts';
-import { readConfigFile } from './config-file.ts';
-import { configError } from './config-problem.ts';
+import { readConfigFile } from '../log/config/config-file.ts';
+import { configError } from '../base/settings/config-problem.ts';
 import { parseHttpAddress, type HttpAddress } from './http-address.ts';
 import { parseNetwork, type NetworkConfig } from './network-config.ts';
-import { OmniPaxosConfig } from './omnipaxos-config.ts';
-import { findLoggerFile } from './logger-file.ts';
+import { OmniPaxosConfig } from '../log/config/omnipaxos-config.ts';
+import { findLoggerFile } from '../log/config/logger-file.ts';
 import { priorityIn, type PlacementFlags } from './placement.ts';
-import type { TomlDocument } from './toml-document.ts';
+import type { TomlDocument } from '../base/settings/toml-document.ts';
 
 export interface NodeConfig {
   readonly omniPaxos: OmniPaxosConfig;

@@ -6,10 +6,15 @@ import {
   DEFAULT_KEPT_LOG_BYTES,
   DEFAULT_REDIS_WORK_LIMIT,
 } from '../base/limits.ts';
-import { CONFIG_FIELDS, NESTED_TABLES, tablesOf, tablesOfField } from './config-fields.ts';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
+import {
+  CONFIG_FIELDS,
+  NESTED_TABLES,
+  tablesOf,
+  tablesOfField,
+} from '../log/config/config-fields.ts';
+import type { OmniPaxosConfigOptions, ServerOptions } from '../log/config/config-options.ts';
 import { loadNodeConfig, type LoadNodeConfigOptions, type NodeConfig } from './node-config.ts';
-import { readTomlDocument } from './toml-document.ts';
+import { readTomlDocument } from '../base/settings/toml-document.ts';
 
 export type SettingValue =
   | string

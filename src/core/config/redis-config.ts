@@ -6,7 +6,14 @@ import { isWildcard, readTcpEndpoint } from '../base/endpoint.ts';
 import type { FileSystem } from '../base/platform/ports/index.ts';
 import type { ClusterLayout } from './cluster-layout.ts';
 import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.ts';
-import { parsedText, pathIn, SWITCH, textWhere, whole, type Settings } from './setting.ts';
+import {
+  parsedText,
+  pathIn,
+  SWITCH,
+  textWhere,
+  whole,
+  type Settings,
+} from '../base/settings/setting.ts';
 import {
   readSettingFlags,
   readSettingsFile,

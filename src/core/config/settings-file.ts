@@ -2,9 +2,9 @@
 
 import { OmnikvError } from '../base/errors.ts';
 import type { ClusterLayout } from './cluster-layout.ts';
-import { configError, shown, type ConfigProblem } from './config-problem.ts';
-import { unknownKey, type Settings, type ValueRule } from './setting.ts';
-import { readTomlDocument, type ReadTomlOptions } from './toml-document.ts';
+import { configError, shown, type ConfigProblem } from '../base/settings/config-problem.ts';
+import { unknownKey, type Settings, type ValueRule } from '../base/settings/setting.ts';
+import { readTomlDocument, type ReadTomlOptions } from '../base/settings/toml-document.ts';
 
 /** For each setting, the name of its flag and the value, which is undefined if it was not given. */
 export type SettingFlags<Config> = Partial<Record<keyof Config, readonly [string, unknown]>>;

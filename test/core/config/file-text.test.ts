@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { readClusterConfig } from '../../../src/core/config/cluster-config.ts';
-import { readConfigFile } from '../../../src/core/config/config-file.ts';
+import { readConfigFile } from '../../../src/core/log/config/config-file.ts';
 import { encodeLinksFile, parseLinksFile } from '../../../src/core/config/links-file.ts';
 import type { FileSystem } from '../../../src/core/base/platform/ports/index.ts';
 import { NO_FAULT } from '../../../src/core/store/wire/link-fault.ts';

@@ -5,9 +5,9 @@ import { isObject } from '../../base/json.ts';
 import { MAX_CLUSTER_NAME_BYTES } from '../../base/limits.ts';
 import { nearest } from '../../base/text.ts';
 import { rejectUnknownOptions } from '../../base/unknown-options.ts';
-import { requireValidOptions } from '../../config/omnipaxos-config.ts';
-import { PROTOCOL_OPTIONS } from '../../config/config-schema.ts';
-import type { OmniPaxosConfigOptions } from '../../config/config-options.ts';
+import { requireValidOptions } from '../config/omnipaxos-config.ts';
+import { PROTOCOL_OPTIONS } from '../config/config-schema.ts';
+import type { OmniPaxosConfigOptions } from '../config/config-options.ts';
 import { isClusterName } from './named/control-messages.ts';
 import type { ClusterOptions } from './named/named-server.ts';
 

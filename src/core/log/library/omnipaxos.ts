@@ -11,11 +11,11 @@
 /* eslint-disable eslint-js/no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
 
 import type { Message, MessageBody } from '../omnipaxos/model/messages.ts';
-import { readConfigFile } from '../../config/config-file.ts';
+import { readConfigFile } from '../config/config-file.ts';
 import {
   OmniPaxosConfig as ProtocolConfig,
   type BuildOptions as ProtocolBuildOptions,
-} from '../../config/omnipaxos-config.ts';
+} from '../config/omnipaxos-config.ts';
 import { rejectUnknownOptions } from '../../base/unknown-options.ts';
 import { nodeRandom } from '../../base/platform/node/node-random.ts';
 import type { NextMembers } from '../omnipaxos/reconfiguration.ts';

@@ -1,7 +1,7 @@
 /** The diagnostic log of a server of the library. It never holds the contents of an entry (Z8). */
 
 import { reasonOf } from '../../base/errors.ts';
-import { findLoggerFile } from '../../config/logger-file.ts';
+import { findLoggerFile } from '../config/logger-file.ts';
 import { appendingLogger } from '../../base/platform/node/file-logger.ts';
 import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';

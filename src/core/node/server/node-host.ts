@@ -9,7 +9,7 @@
 
 import { recoverNodes, type Audience } from '../../base/advice/index.ts';
 import { errorIdOf, OmnikvError } from '../../base/errors.ts';
-import type { OmniPaxosConfig } from '../../config/omnipaxos-config.ts';
+import type { OmniPaxosConfig } from '../../log/config/omnipaxos-config.ts';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.ts';
 import type { Credentials } from '../../base/identity.ts';
 import type { KvStateMachine } from '../../store/kv/index.ts';

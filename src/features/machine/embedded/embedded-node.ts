@@ -17,7 +17,7 @@ import { repeatHandOver } from '../../../core/client/hand-over.ts';
 import { checkArgument, checkOptions, nameOf } from '../../../core/client/kv/call-check.ts';
 import { wrongCall } from '../../../core/client/kv/program-error.ts';
 import type { CallOptions } from '../../../core/client/options.ts';
-import { OmniPaxosConfig } from '../../../core/config/omnipaxos-config.ts';
+import { OmniPaxosConfig } from '../../../core/log/config/omnipaxos-config.ts';
 import { formatEndpoint, type Endpoint } from '../../../core/base/endpoint.ts';
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import { KvStateMachine } from '../../../core/store/kv/index.ts';

@@ -1,7 +1,7 @@
 /** Servers on a network that delivers at once. A server that throws leaves, as its process would. */
 
 import * as current from '../../../../src/index.ts';
-import { OmniPaxosConfig } from '../../../../src/core/config/omnipaxos-config.ts';
+import { OmniPaxosConfig } from '../../../../src/core/log/config/omnipaxos-config.ts';
 import type { Library } from './fault-run.ts';
 import { TIMEOUT, type Sent } from './programs.ts';
 

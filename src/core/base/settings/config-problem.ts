@@ -3,8 +3,8 @@
  * together.
  */
 
-import type { Advice } from '../base/advice/index.ts';
-import { OmnikvError } from '../base/errors.ts';
+import type { Advice } from '../advice/index.ts';
+import { OmnikvError } from '../errors.ts';
 
 export interface ConfigProblem {
   /** Where the problem is, such as `config/node1.toml:3` or `OmniPaxosConfig`. */

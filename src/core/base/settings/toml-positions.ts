@@ -6,7 +6,7 @@
  * finds fewer keys. It never throws, and recurses at most `MAX_DECODE_DEPTH` levels.
  */
 
-import { MAX_DECODE_DEPTH } from '../base/limits.ts';
+import { MAX_DECODE_DEPTH } from '../limits.ts';
 
 export interface TomlPosition {
   /** The line number, starting at 1. */

@@ -8,11 +8,11 @@
 
 import toml from '@iarna/toml';
 
-import type { Advice } from '../base/advice/index.ts';
-import { OmnikvError } from '../base/errors.ts';
-import { textOfFile } from '../base/text/decode.ts';
-import type { FileSystem } from '../base/platform/ports/index.ts';
-import { systemError } from '../base/system-error.ts';
+import type { Advice } from '../advice/index.ts';
+import { OmnikvError } from '../errors.ts';
+import { textOfFile } from '../text/decode.ts';
+import type { FileSystem } from '../platform/ports/index.ts';
+import { systemError } from '../system-error.ts';
 import { configError } from './config-problem.ts';
 import { scanTomlPositions, tomlPath, type TomlPosition } from './toml-positions.ts';
 

@@ -1,4 +1,4 @@
-import type { ProtocolOptions } from '../log/omnipaxos/model/options.ts';
+import type { ProtocolOptions } from '../omnipaxos/model/options.ts';
 
 /** The options of one OmniPaxos instance. Timeouts are counted in calls of `tick`. */
 export interface OmniPaxosConfigOptions extends ProtocolOptions {

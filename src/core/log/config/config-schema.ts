@@ -10,8 +10,8 @@ import * as z from 'zod/mini';
 
 import { PROTOCOL_SETTINGS, SERVER_SETTINGS, type NodeSettings } from './config-fields.ts';
 import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
-import { readNetwork } from './network-config.ts';
-import type { ValueRule } from './setting.ts';
+import { readNetwork } from '../../config/network-config.ts';
+import type { ValueRule } from '../../base/settings/setting.ts';
 
 export interface OptionProblem {
   /** The option and the position inside it, such as `['peers', 0]`. */

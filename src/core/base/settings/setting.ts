@@ -6,7 +6,7 @@
 import { resolve } from 'node:path';
 import * as z from 'zod/mini';
 
-import { nearest } from '../base/text.ts';
+import { nearest } from '../text.ts';
 import { shown } from './config-problem.ts';
 
 export interface ValueRule<Value = unknown> {

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { scanTomlPositions } from '../../../src/core/config/toml-positions.ts';
+import { scanTomlPositions } from '../../../../src/core/base/settings/toml-positions.ts';
 
 describe('positions of TOML keys', () => {
   it('gives the line and spelling of plain keys, skipping comments and blank lines', () => {

@@ -16,19 +16,19 @@ import {
   DEFAULT_ELECTION_TICK_TIMEOUT,
   DEFAULT_FLUSH_BATCH_TICK_TIMEOUT,
   DEFAULT_RESEND_MESSAGE_TICK_TIMEOUT,
-} from '../base/limits.ts';
-import { membershipOf, type FlexibleQuorum, type Membership } from '../base/membership.ts';
-import { OmniPaxos } from '../log/omnipaxos/omnipaxos.ts';
-import type { EntryComparison } from '../log/omnipaxos/model/options.ts';
-import type { StopSigns } from '../log/omnipaxos/model/stop-sign.ts';
-import type { Storage } from '../log/omnipaxos/model/storage-port.ts';
-import { nodeFileSystem } from '../base/platform/node/node-file-system.ts';
+} from '../../base/limits.ts';
+import { membershipOf, type FlexibleQuorum, type Membership } from '../../base/membership.ts';
+import { OmniPaxos } from '../omnipaxos/omnipaxos.ts';
+import type { EntryComparison } from '../omnipaxos/model/options.ts';
+import type { StopSigns } from '../omnipaxos/model/stop-sign.ts';
+import type { Storage } from '../omnipaxos/model/storage-port.ts';
+import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import { CONFIG_FIELDS, fieldOfOption } from './config-fields.ts';
 import { readConfigFile } from './config-file.ts';
 import type { OmniPaxosConfigOptions } from './config-options.ts';
-import { configError, shown } from './config-problem.ts';
+import { configError, shown } from '../../base/settings/config-problem.ts';
 import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.ts';
-import { nearest } from '../base/text.ts';
+import { nearest } from '../../base/text.ts';
 
 /** Additional options for `OmniPaxosConfig.build`. */
 export interface BuildOptions<T> {

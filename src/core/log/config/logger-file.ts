@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 
-import type { FileSystem } from '../base/platform/ports/index.ts';
+import type { FileSystem } from '../../base/platform/ports/index.ts';
 
 interface LoggerPlace {
   readonly fileSystem: FileSystem;

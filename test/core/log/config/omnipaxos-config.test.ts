@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { OmniPaxosConfig } from '../../../src/core/config/omnipaxos-config.ts';
-import type { OmniPaxosConfigOptions } from '../../../src/core/config/config-options.ts';
-import { OmnikvError } from '../../../src/core/base/errors.ts';
+import { OmniPaxosConfig } from '../../../../src/core/log/config/omnipaxos-config.ts';
+import type { OmniPaxosConfigOptions } from '../../../../src/core/log/config/config-options.ts';
+import { OmnikvError } from '../../../../src/core/base/errors.ts';
 
 const FLAT = `configuration_id = 1
 pid = 2

@@ -10,7 +10,7 @@
  * layout otherwise.
  */
 
-import { configError, shown, type ConfigProblem } from './config-problem.ts';
+import { configError, shown, type ConfigProblem } from '../../base/settings/config-problem.ts';
 import {
   CONFIG_FIELDS,
   fieldOfOption,
@@ -26,13 +26,13 @@ import {
 } from './config-fields.ts';
 import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
 import { checkProtocolOptions, checkServerOptions, type OptionProblem } from './config-schema.ts';
-import { unknownKey } from './setting.ts';
+import { unknownKey } from '../../base/settings/setting.ts';
 import {
   readTomlDocument,
   type ReadTomlOptions,
   type TomlDocument,
   type TomlTable,
-} from './toml-document.ts';
+} from '../../base/settings/toml-document.ts';
 
 export interface ConfigFile {
   readonly options: OmniPaxosConfigOptions;

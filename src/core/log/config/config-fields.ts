@@ -17,11 +17,11 @@ import {
   MAX_KEEP_FOR_UNDO_MS,
   MAX_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
-} from '../base/limits.ts';
-import { ALLOWED_ZONE, isZoneName } from '../base/zones.ts';
+} from '../../base/limits.ts';
+import { ALLOWED_ZONE, isZoneName } from '../../base/zones.ts';
 import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
-import { ALLOWED_HTTP_ADDRESS, parseHttpAddress } from './http-address.ts';
-import { PATH, SWITCH, textWhere, whole, type Settings } from './setting.ts';
+import { ALLOWED_HTTP_ADDRESS, parseHttpAddress } from '../../config/http-address.ts';
+import { PATH, SWITCH, textWhere, whole, type Settings } from '../../base/settings/setting.ts';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;
 
