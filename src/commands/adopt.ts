@@ -27,7 +27,9 @@ import { advice, startNodes } from '../core/base/advice/index.ts';
 import { OmnikvError } from '../core/base/errors.ts';
 import { retentionOf } from '../core/config/backup-config.ts';
 import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
-import { adoptCluster, hasQuorum, isBackupConfigured, isRemote } from '../core/cluster/index.ts';
+import { adoptCluster, isRemote } from '../core/cluster/index.ts';
+import { hasQuorum } from '../features/hosts/cluster/with-credential.ts';
+import { isBackupConfigured } from '../core/cluster/directory/archiver-record.ts';
 import { adoptArchive, describeDivergence, formatTime } from '../features/backup/archive/index.ts';
 import { resolveLocation } from '../features/backup/object-store/index.ts';
 

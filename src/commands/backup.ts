@@ -31,12 +31,9 @@ import { DEFAULT_KEEP, retentionOf } from '../core/config/backup-config.ts';
 import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
 import { detectSupervision } from '../core/base/platform/supervisor.ts';
 import { keyOfToken, parseMemberList } from '../features/hosts/founding/index.ts';
-import {
-  isRemote,
-  storeMountPoint,
-  withCredential,
-  withResolvedLinks,
-} from '../core/cluster/index.ts';
+import { isRemote, withResolvedLinks } from '../core/cluster/index.ts';
+import { storeMountPoint } from '../core/cluster/directory/backup-disks.ts';
+import { withCredential } from '../features/hosts/cluster/with-credential.ts';
 import {
   archiverNameOf,
   followArchive,

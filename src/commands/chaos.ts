@@ -16,7 +16,8 @@ import {
   describeChaos,
 } from '../lab/cli/render-chaos.ts';
 import { drawSeed, formatSeed, randomOf, seedFlag } from '../lab/cli/seeds.ts';
-import { DEFAULT_CHAOS_MIX, runChaos } from '../core/cluster/index.ts';
+import { DEFAULT_CHAOS_MIX } from '../lab/faults/chaos-draws.ts';
+import { runChaos } from '../lab/faults/chaos.ts';
 
 export default class Chaos extends ClusterCommand {
   static override summary = 'Kill and pause nodes of the running cluster for a while.';

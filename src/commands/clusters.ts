@@ -1,7 +1,7 @@
 import { BaseCommand } from '../cli/base/base-command.ts';
 import { timeoutFlag } from '../cli/base/flags.ts';
 import { renderTable } from '../cli/terminal/output.ts';
-import { runningClusters, type RunningCluster } from '../core/cluster/index.ts';
+import { runningClusters, type RunningCluster } from '../core/cluster/running-clusters.ts';
 
 export default class Clusters extends BaseCommand {
   static override readonly effect = 'reads';

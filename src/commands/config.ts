@@ -2,14 +2,10 @@ import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/
 import { readNodeConfig } from '../cli/base/node-config-file.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.ts';
-import {
-  checkNodeFiles,
-  isBackupConfigured,
-  isGatewayConfigured,
-  requireValidGateway,
-  type Cluster,
-  type ConfigReport,
-} from '../core/cluster/index.ts';
+import { checkNodeFiles, type Cluster, type ConfigReport } from '../core/cluster/index.ts';
+import { isBackupConfigured } from '../core/cluster/directory/archiver-record.ts';
+import { isGatewayConfigured } from '../features/redis/cluster/gateway-record.ts';
+import { requireValidGateway } from '../features/redis/cluster/gateway-process.ts';
 import type { Setting, SettingValue } from '../core/config/node-settings.ts';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.ts';
 import { adviceOf, OmnikvError } from '../core/base/errors.ts';

@@ -32,7 +32,8 @@ import {
 } from '../lab/development/index.ts';
 import { DEFAULT_REDIS_PORT } from '../core/config/redis-config.ts';
 import { workingDirectory } from '../core/base/platform/surroundings.ts';
-import { homeOf, redisFilesNote } from '../core/cluster/index.ts';
+import { homeOf } from '../core/cluster/index.ts';
+import { redisFilesNote } from '../core/cluster/directory/redis-files.ts';
 
 type Faults = Omit<BackgroundChaos, 'signal'>;
 

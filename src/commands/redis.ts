@@ -10,7 +10,7 @@ import {
   gatewayDirectoryOf,
   isGatewayConfigured,
   type GatewayAddress,
-} from '../core/cluster/index.ts';
+} from '../features/redis/cluster/gateway-record.ts';
 import { workingDirectory } from '../core/base/platform/surroundings.ts';
 import { runGateway } from '../features/redis/gateway/index.ts';
 

@@ -32,22 +32,21 @@ import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.ts';
 import { allPids, nodesThatAre } from '../core/admin/index.ts';
 import {
   awaitOrphans,
-  completeRescue,
-  findArchiver,
-  ignoreSuccessor,
   initIfEmpty,
   NodesFailedError,
-  rejoinIfPassedOver,
   requireBackupNames,
   requireGatewayNames,
   runInForeground,
   startNodes,
-  stopGateway,
   type Cluster,
   type LocalCluster,
-  type StartedGateway,
   type StartReport,
 } from '../core/cluster/index.ts';
+import { completeRescue } from '../core/cluster/rescue-hold.ts';
+import { findArchiver } from '../core/cluster/directory/archiver-record.ts';
+import { ignoreSuccessor } from '../features/backup/cluster/ignore-successor.ts';
+import { rejoinIfPassedOver } from '../features/hosts/cluster/join-cluster.ts';
+import { stopGateway, type StartedGateway } from '../features/redis/cluster/gateway-process.ts';
 import { renderGatewayStart, startChosenGateway } from '../features/redis/cli/redis-gateway.ts';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;

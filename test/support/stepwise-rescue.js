@@ -10,7 +10,8 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-import { completeRescue, findCluster, manage } from '../../src/core/cluster/index.ts';
+import { completeRescue } from '../../src/core/cluster/rescue-hold.ts';
+import { findCluster, manage } from '../../src/core/cluster/index.ts';
 import { SurvivorRescue } from '../../src/features/backup/rescue/index.ts';
 
 const [wanted, given = '{}'] = process.argv.slice(2);

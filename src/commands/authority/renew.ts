@@ -4,16 +4,13 @@ import { rotationTimeoutFlag } from '../../features/hosts/cli/authority-command.
 import { StoreCommand } from '../../cli/operations/store-command.ts';
 import { formatEndpoint } from '../../core/base/endpoint.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
+import { connectToCluster, isRemote, type RemoteCluster } from '../../core/cluster/index.ts';
 import {
-  connectToCluster,
   fetchRenewedFile,
-  findSuccessor,
-  isRemote,
-  moveToSuccessor,
-  reachesQuorum,
   renewCredentials,
-  type RemoteCluster,
-} from '../../core/cluster/index.ts';
+} from '../../features/hosts/renewal/renew-credentials.ts';
+import { findSuccessor, moveToSuccessor } from '../../features/hosts/renewal/find-successor.ts';
+import { reachesQuorum } from '../../features/hosts/cluster/with-credential.ts';
 
 export default class AuthorityRenew extends StoreCommand {
   static override summary = "Renew a client's certificate after a rotation or restore.";

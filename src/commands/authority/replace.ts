@@ -30,9 +30,9 @@ import {
 import {
   readOwnAuthority,
   requireFreeForCopy,
-  saveAuthority,
-  type LocalCluster,
-} from '../../core/cluster/index.ts';
+} from '../../features/hosts/cluster/authority-copy.ts';
+import { saveAuthority } from '../../features/hosts/certificates/index.ts';
+import type { LocalCluster } from '../../core/cluster/index.ts';
 import { writeOutput } from '../../core/files/index.ts';
 import type { Client } from '../../core/client/index.ts';
 

@@ -2,7 +2,8 @@
 
 import type { OmnikvError } from '../../core/base/errors.ts';
 import type { ChaosKind } from '../faults/chaos-draws.ts';
-import { manage, runChaos, type ChaosAction, type Cluster } from '../../core/cluster/index.ts';
+import { manage, type Cluster } from '../../core/cluster/index.ts';
+import { runChaos, type ChaosAction } from '../faults/chaos.ts';
 import { toOmnikvError } from '../../cli/base/to-omnikv-error.ts';
 import { counted } from '../../cli/terminal/counted.ts';
 import type { Output } from '../../cli/terminal/output.ts';

@@ -1,6 +1,6 @@
 /** Renders the actions and the final report of `chaos`. */
 
-import type { ChaosAction, ChaosReport } from '../../core/cluster/index.ts';
+import type { ChaosAction, ChaosReport } from '../faults/chaos.ts';
 import { formatDuration } from '../../core/base/text.ts';
 import { describeCatchUp } from '../../cli/views/render-report.ts';
 import { counted } from '../../cli/terminal/counted.ts';

@@ -26,7 +26,8 @@ import {
 } from '../../core/cluster/directory/cluster-files.ts';
 import { holdsCluster } from '../../core/cluster/directory/find-cluster.ts';
 import { discardCluster } from '../../core/cluster/discard-cluster.ts';
-import { findCluster, findGateway, stopNodes, type Cluster } from '../../core/cluster/index.ts';
+import { findCluster, stopNodes, type Cluster } from '../../core/cluster/index.ts';
+import { findGateway } from '../../features/redis/cluster/gateway-record.ts';
 import { findRemains, initCluster } from '../../core/cluster/init-cluster.ts';
 import { inspectNodes, waitUntilGone } from '../../core/cluster/processes/node-process.ts';
 import { spawnReaper, type Reaper } from '../testing/spawn-reaper.ts';

@@ -11,22 +11,20 @@ import type { Kv } from '../../core/api/index.ts';
 import { KvHandle } from '../../core/client/kv/kv-handle.ts';
 import { startRecording } from '../checker/recording.ts';
 import type { Client } from '../../core/client/index.ts';
+import { CHAOS_KINDS, DEFAULT_CHAOS_MIX, parseChaosKinds } from '../faults/chaos-draws.ts';
 import {
-  CHAOS_KINDS,
   connectToCluster,
   crashNodes,
-  DEFAULT_CHAOS_MIX,
   discardCluster,
   localProvisioner,
   manage,
-  parseChaosKinds,
   pauseNodes,
   recoverNodes,
   resumeNodes,
-  runChaos,
   type Cluster,
   type LocalCluster,
 } from '../../core/cluster/index.ts';
+import { runChaos } from '../faults/chaos.ts';
 import {
   breakDisks,
   breakLinks,

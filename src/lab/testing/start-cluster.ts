@@ -12,11 +12,11 @@ import {
   findCluster,
   initCluster,
   placementToWrite,
-  startGateway,
   startNodes,
   type Cluster,
   type Placement,
 } from '../../core/cluster/index.ts';
+import { startGateway } from '../../features/redis/cluster/gateway-process.ts';
 import { MAX_INIT_NODES } from '../../core/base/limits.ts';
 import { ALLOWED_ZONE, isZoneName } from '../../core/base/zones.ts';
 import { withTestSuggestions, refuse } from './advice.ts';

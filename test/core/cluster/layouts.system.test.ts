@@ -36,14 +36,16 @@ import { planDisks, reserveDisks } from '../../../src/core/cluster/directory/nod
 import { commitSwap } from '../../../src/core/cluster/directory/rescue-swap.ts';
 import {
   adoptCluster,
-  awaitRescue,
   destroyCluster,
   findCluster,
   initCluster,
   localProvisioner,
+} from '../../../src/core/cluster/index.ts';
+import {
+  awaitRescue,
   requireSwappable,
   RescueHold,
-} from '../../../src/core/cluster/index.ts';
+} from '../../../src/core/cluster/rescue-hold.ts';
 import { requireReplaceable } from '../../../src/core/cluster/init-cluster.ts';
 import { requireOwnArchive } from '../../../src/features/backup/archive/inherit-archive.ts';
 import '../../support/seed-properties.ts';

@@ -26,10 +26,10 @@ import {
 } from '../../../src/core/cluster/directory/damaged-copies.ts';
 import {
   awaitRescue,
-  initCluster,
   requireSwappable,
   RescueHold,
-} from '../../../src/core/cluster/index.ts';
+} from '../../../src/core/cluster/rescue-hold.ts';
+import { initCluster } from '../../../src/core/cluster/index.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 

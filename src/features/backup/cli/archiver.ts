@@ -15,17 +15,17 @@ import { printable } from '../../../core/base/text.ts';
 import type { BackupConfig } from '../../../core/config/backup-config.ts';
 import {
   awaitArchiver,
-  configuredLocation,
-  findArchiver,
-  identifyCluster,
-  isBackupConfigured,
   restartArchiver,
   startArchiver,
   stopArchiver,
-  type Cluster,
   type StartedArchiver,
-  type StopReport,
-} from '../../../core/cluster/index.ts';
+} from '../cluster/archiver-process.ts';
+import {
+  configuredLocation,
+  findArchiver,
+  isBackupConfigured,
+} from '../../../core/cluster/directory/archiver-record.ts';
+import { identifyCluster, type Cluster, type StopReport } from '../../../core/cluster/index.ts';
 import type { Choice } from '../../../cli/base/process-choice.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { runStep } from '../../../cli/terminal/progress.ts';

@@ -14,10 +14,9 @@ import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
 import {
   configuredLocation,
   isBackupConfigured,
-  ownerOf,
-  stopArchiver,
-  type Cluster,
-} from '../../../core/cluster/index.ts';
+} from '../../../core/cluster/directory/archiver-record.ts';
+import { ownerOf, type Cluster } from '../../../core/cluster/index.ts';
+import { stopArchiver } from '../cluster/archiver-process.ts';
 import { readBackupAccess, setVariables } from '../archive/index.ts';
 import { requireAnswer } from '../../../core/files/index.ts';
 import { isBucketUrl, resolveLocation, type EncryptionKey } from '../object-store/index.ts';

@@ -9,7 +9,8 @@ import { endpointIn } from '../../../core/config/bucket-variables.ts';
 import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
-import { homeOf, isBackupConfigured, locateCluster } from '../../../core/cluster/index.ts';
+import { homeOf, locateCluster } from '../../../core/cluster/index.ts';
+import { isBackupConfigured } from '../../../core/cluster/directory/archiver-record.ts';
 import { requireAnswer } from '../../../core/files/index.ts';
 import {
   isBucketUrl,

@@ -6,14 +6,15 @@ import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
 import { nodesThatAre } from '../../../core/admin/index.ts';
 import { savedReportsOf } from '../cluster/archive-writer.ts';
 import { readArchiverRecord } from '../../../core/cluster/directory/archiver-record.ts';
+import { awaitArchiver, startArchiver } from '../cluster/archiver-process.ts';
 import {
-  awaitArchiver,
   configuredLocation,
   findArchiver,
-  identifyCluster,
   isBackupConfigured,
+} from '../../../core/cluster/directory/archiver-record.ts';
+import {
+  identifyCluster,
   isForeignArchive,
-  startArchiver,
   type LocalCluster,
   type StopReport,
 } from '../../../core/cluster/index.ts';

@@ -4,7 +4,8 @@ import { advice, launch, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { readBackupConfig } from '../../../core/config/backup-config.ts';
 import { archiveRoleOf, savedReportsOf, type ArchiveRole } from '../cluster/archive-writer.ts';
-import { findCluster, hasQuorum, identifyCluster, reach } from '../../../core/cluster/index.ts';
+import { findCluster, identifyCluster, reach } from '../../../core/cluster/index.ts';
+import { hasQuorum } from '../../hosts/cluster/with-credential.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 
 /** Call this before the restore. Resolves to undefined unless the directory has a readable cluster with a backup. */

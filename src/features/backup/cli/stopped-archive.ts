@@ -12,7 +12,8 @@ import {
   readArchiverRecord,
   type ArchiverRecord,
 } from '../../../core/cluster/directory/archiver-record.ts';
-import { configuredLocation, type Cluster, type StopReport } from '../../../core/cluster/index.ts';
+import { configuredLocation } from '../../../core/cluster/directory/archiver-record.ts';
+import type { Cluster, StopReport } from '../../../core/cluster/index.ts';
 
 const READ_LOGS_MS = 5_000;
 

@@ -10,13 +10,13 @@ import { isDirectoryHeld } from '../../../core/base/platform/held-directory.ts';
 import { collectStatus } from '../../../core/admin/index.ts';
 import {
   findCluster,
-  isGatewayConfigured,
   manage,
-  startGateway,
   startNodes,
   supervisedAudienceOf,
   type Cluster,
 } from '../../../core/cluster/index.ts';
+import { isGatewayConfigured } from '../../redis/cluster/gateway-record.ts';
+import { startGateway } from '../../redis/cluster/gateway-process.ts';
 import { inspectNodes, isLive } from '../../../core/cluster/processes/node-process.ts';
 import type { Restart } from './options.ts';
 import { notRescued } from './refusals.ts';

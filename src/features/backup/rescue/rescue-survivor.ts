@@ -24,15 +24,10 @@ import {
   hostsOf,
   nodesWithHosts,
 } from '../../../core/admin/index.ts';
-import {
-  localProvisioner,
-  ownerOf,
-  requireSwappable,
-  RescueHold,
-  stopArchiver,
-  stopGateway,
-  type LocalCluster,
-} from '../../../core/cluster/index.ts';
+import { localProvisioner, ownerOf, type LocalCluster } from '../../../core/cluster/index.ts';
+import { requireSwappable, RescueHold } from '../../../core/cluster/rescue-hold.ts';
+import { stopArchiver } from '../cluster/archiver-process.ts';
+import { stopGateway } from '../../redis/cluster/gateway-process.ts';
 import { actualAside } from '../../../core/cluster/directory/rescue-swap.ts';
 import { stopIfAborted } from '../snapshots/ended.ts';
 import { agreedRescuer, collectAgreements } from './agreements.ts';

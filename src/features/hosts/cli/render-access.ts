@@ -6,7 +6,7 @@ import {
   type CreatedInvitation,
   type ReplacedHost,
 } from '../../../core/admin/index.ts';
-import type { JoinReport } from '../../../core/cluster/index.ts';
+import type { JoinReport } from '../cluster/join-cluster.ts';
 import { advice, omnikv, renderAdvice, START_NEW_NODE } from '../../../core/base/advice/index.ts';
 import { DEFAULT_PORT } from '../../../core/base/endpoint.ts';
 import {

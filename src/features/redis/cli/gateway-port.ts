@@ -3,18 +3,10 @@
 import { advice, launch, omnikv, startNodes } from '../../../core/base/advice/index.ts';
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { listUsers } from '../../../core/admin/index.ts';
-import {
-  configuredSettings,
-  findGateway,
-  gatewayDirectoryOf,
-  isGatewayConfigured,
-  locateCluster,
-  startGateway,
-  stopGateway,
-  type Cluster,
-  type JoinReport,
-  type ReachedCluster,
-} from '../../../core/cluster/index.ts';
+import { configuredSettings, startGateway, stopGateway } from '../cluster/gateway-process.ts';
+import { findGateway, gatewayDirectoryOf, isGatewayConfigured } from '../cluster/gateway-record.ts';
+import { locateCluster, type Cluster, type ReachedCluster } from '../../../core/cluster/index.ts';
+import type { JoinReport } from '../../hosts/cluster/join-cluster.ts';
 import { gatewayNetwork } from '../cluster/gateway-network.ts';
 import { configurePort, planPort, type WantedPort } from '../cluster/port-setup.ts';
 import { ClusterLayout } from '../../../core/config/cluster-layout.ts';

@@ -7,18 +7,18 @@ import {
 } from '../../../core/admin/status/gateway-overview.ts';
 import {
   configuredSettings,
-  findGateway,
-  gatewayDirectoryOf,
-  isGatewayConfigured,
   renewSupervisedGateway,
   startGateway,
   stopGateway,
-  type Cluster,
-  type ClusterLocation,
-  type GatewayAddress,
-  type StopOutcome,
   type StartedGateway,
-} from '../../../core/cluster/index.ts';
+} from '../cluster/gateway-process.ts';
+import {
+  findGateway,
+  gatewayDirectoryOf,
+  isGatewayConfigured,
+  type GatewayAddress,
+} from '../cluster/gateway-record.ts';
+import type { Cluster, ClusterLocation, StopOutcome } from '../../../core/cluster/index.ts';
 import { collectStatus, type ManagedCluster } from '../../../core/admin/index.ts';
 import { storeOf } from '../../../core/admin/status/store-usage.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
