@@ -8,7 +8,7 @@ import { gatewayUrlOf, requirePasswords } from '../../features/redis/cli/gateway
 import { readFlagText } from '../../cli/operations/read-input.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
 import { renderPassword } from '../../features/hosts/cli/render-access.ts';
-import { addSecondPassword, createUser } from '../../core/admin/index.ts';
+import { addSecondPassword, createUser } from '../../features/redis/client/passwords.ts';
 import { makePrivateIfNew } from '../../core/files/index.ts';
 
 export default class AccessPassword extends StoreCommand {

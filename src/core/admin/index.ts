@@ -5,9 +5,7 @@
  */
 
 export {
-  addSecondPassword,
   createInvitation,
-  createUser,
   listUsers,
   revokeAccess,
   revokePassword,

@@ -1,9 +1,4 @@
-/**
- * Invites nodes and clients, creates Redis users, revokes access, and reserves node ids. The requests
- * need the admin role.
- */
-
-import { createHash } from 'node:crypto';
+/** Invites nodes and clients, revokes access, and reserves node ids. The requests need the admin role. */
 
 import { omnikv } from '../../base/advice/index.ts';
 import { assert } from '../../base/assert.ts';
@@ -12,26 +7,15 @@ import type { Client, SendOptions } from '../../client/index.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import {
   checkOffer,
-  checkUser,
   INVITATION_ID_BYTES,
   invitationOf,
-  SALT_BYTES,
   type Invitation,
   type Offer,
   type User,
-  type UserOffer,
 } from '../../store/kv/model/access.ts';
 import { denialError } from '../../store/kv/model/denials.ts';
 import type { AccessChange } from '../../store/kv/operations/access.ts';
-import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../base/limits.ts';
 import { nodeRandom } from '../../base/platform/node/node-random.ts';
-import { nowMs, sleep } from '../../base/platform/node/real-time.ts';
-import { encodeBatch, ownUnit } from '../../../features/redis/engine/batch/batch.ts';
-import { decodeResults } from '../../../features/redis/engine/batch/results.ts';
-import { lastAnswerOf } from '../../../features/redis/engine/batch/answers.ts';
-import { HIDDEN } from '../../../features/redis/engine/batch/hidden-commands.ts';
-import { readWhole } from '../../../features/redis/client/large-batches.ts';
-import { scrypt } from '../../base/platform/node/scrypt.ts';
 
 export interface CreatedInvitation {
   readonly id: string;
@@ -41,9 +25,6 @@ export interface CreatedInvitation {
 }
 
 export type InvitationState = 'open' | 'expired' | 'used';
-
-const PASSWORD_BYTES = 24;
-const LOGIN_POLL_MS = 20;
 
 export async function createInvitation(
   client: Client,
@@ -58,69 +39,6 @@ export async function createInvitation(
   return { id, invitation, expiresAtMs };
 }
 
-interface NewPassword {
-  /** A random password, which needs no escapes in a URL. Undefined if the password was chosen. */
-  readonly random: string | undefined;
-  readonly passwordHash: string;
-  readonly salt: string | undefined;
-}
-
-/** Returns a random password unless one is `chosen`. The cluster gets only a hash. */
-export async function createUser(
-  client: Client,
-  user: UserOffer,
-  chosen?: string,
-): Promise<string | undefined> {
-  const violation = checkUser(user);
-  if (violation !== undefined) throw new OmnikvError(violation.code, violation.message);
-  const { random, passwordHash, salt } = await newPassword(chosen);
-  const change = { kind: 'password', user, passwordHash, nowMs: Date.now() } as const;
-  await changeAccess(
-    client,
-    salt === undefined ? change : { ...change, kind: 'chosenPassword', salt },
-  );
-  return random;
-}
-
-/** Like `createUser`, for an existing user whose first password stays valid. */
-export async function addSecondPassword(
-  client: Client,
-  name: string,
-  { chosen, timeoutMs }: { readonly chosen: string | undefined; readonly timeoutMs: number },
-): Promise<{ readonly user: User; readonly password: string | undefined }> {
-  const [user, second] = await recordsOf(client, name);
-  if (second !== undefined) throw denialError('hasTwoPasswords');
-  const { random, ...hashed } = await newPassword(chosen);
-  // Each chosen password has its own salt, so the log cannot tell that two are equal.
-  if (chosen !== undefined && (await logsIn(client, user!, sha256Of(chosen), timeoutMs))) {
-    const message = `this is the current password of ${name}, which would then survive its revocation`;
-    throw new OmnikvError('OMNIKV_ACCESS_UNCHANGED', message, {
-      suggestions: [
-        'Put the new password into the file, or omit --password-file to get a random one.',
-      ],
-    });
-  }
-  await changeAccess(client, { kind: 'secondPassword', name, ...hashed, nowMs: Date.now() });
-  return { user: user!, password: random };
-}
-
-/** Asks the leader as a gateway does. The leader has no result until it has hashed the password. */
-async function logsIn(
-  client: Client,
-  user: User,
-  digest: string,
-  timeoutMs: number,
-): Promise<boolean> {
-  const batch = encodeBatch([ownUnit([HIDDEN.logIn.encode([user.name, digest])])]);
-  const deadlineMs = nowMs() + timeoutMs;
-  do {
-    const [result] = decodeResults(await readWhole(client, batch, {})).results;
-    if (result?.kind === 'reply') return HIDDEN.logIn.decode(lastAnswerOf(result)) !== null;
-    await sleep(LOGIN_POLL_MS);
-  } while (nowMs() < deadlineMs);
-  throw new OmnikvError('OMNIKV_TIMEOUT', 'the leader has not compared the two passwords in time');
-}
-
 export async function revokePassword(
   client: Client,
   name: string,
@@ -131,35 +49,10 @@ export async function revokePassword(
 }
 
 /** A denied change would still raise the feature level, so a mistyped name fails here. */
-async function recordsOf(client: Client, name: string): Promise<readonly User[]> {
+export async function recordsOf(client: Client, name: string): Promise<readonly User[]> {
   const records = (await listUsers(client)).filter((user) => user.name === name);
   if (records.length === 0) throw denialError('unknownUser');
   return records;
-}
-
-/** A chosen password may be in a dictionary, so the cluster gets a hash that is slow to test (N31). */
-async function newPassword(password: string | undefined): Promise<NewPassword> {
-  if (password === undefined) {
-    const random = hexOf(nodeRandom.bytes(PASSWORD_BYTES));
-    return { random, passwordHash: sha256Of(random), salt: undefined };
-  }
-  const isLongEnough = Array.from(password).length >= MIN_CHOSEN_PASSWORD_LENGTH;
-  if (
-    !isLongEnough ||
-    /[\r\n]/.test(password) ||
-    Buffer.byteLength(password) > MAX_PASSWORD_BYTES
-  ) {
-    const message = `a password is one line of at least ${MIN_CHOSEN_PASSWORD_LENGTH} characters and at most ${MAX_PASSWORD_BYTES} bytes`;
-    throw new OmnikvError('OMNIKV_USAGE', message, {
-      suggestions: ['Omit --password-file to get a random password.'],
-    });
-  }
-  const salt = hexOf(nodeRandom.bytes(SALT_BYTES));
-  return { random: undefined, passwordHash: await scrypt(sha256Of(password), salt), salt };
-}
-
-function sha256Of(password: string): string {
-  return createHash('sha256').update(password).digest('hex');
 }
 
 export async function listUsers(client: Client): Promise<readonly User[]> {
@@ -247,7 +140,7 @@ export async function reserveNodeIds(
   return pids;
 }
 
-async function changeAccess(client: Client, change: AccessChange) {
+export async function changeAccess(client: Client, change: AccessChange) {
   const reply = await client.send({ kind: 'access', change }, { isOneShot: true });
   if (reply.kind === 'accessDenied') throw denialError(reply.reason);
   return reply;

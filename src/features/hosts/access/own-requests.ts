@@ -17,10 +17,6 @@ import type {
   ServerReplyBody,
 } from '../../../core/store/wire/client-messages.ts';
 import type { ReplicaRequest } from '../../../core/store/wire/client-request-codec.ts';
-import { answerOf, RejectionError } from '../../redis/engine/batch/answers.ts';
-import { encodeBatch, ownUnit } from '../../redis/engine/batch/batch.ts';
-import { decodeResults } from '../../redis/engine/batch/results.ts';
-import type { Arguments } from '../../redis/engine/model/command.ts';
 
 /** A request was not served. `leader` is the node that may serve it, or 0. */
 class NotServedError extends OmnikvError {
@@ -112,20 +108,19 @@ export class OwnRequests {
     );
   }
 
-  /** Runs a Redis command that may safely take effect twice, and rejects if it may have failed. */
-  async runCommand(args: Arguments): Promise<void> {
+  /**
+   * Runs an encoded batch of Redis commands that may safely take effect twice, and returns the encoded
+   * results. Rejects if the batch may not have been executed.
+   */
+  async runBatch(batch: Uint8Array): Promise<Uint8Array> {
     const session = this.#session ?? (await this.#register());
     // After a failure, the session may have ended, or may still execute this sequence number.
     this.#session = undefined;
-    const operation = {
-      kind: 'redis',
-      batch: encodeBatch([{ ...ownUnit([args]), isUnlisted: true }]),
-    } as const;
+    const operation = { kind: 'redis', batch } as const;
     const reply = await this.#execute({ kind: 'request', ...session, operation });
     if (reply.kind !== 'executed' || reply.reply.kind !== 'redisResults') throw notExecuted();
     this.#session = { ...session, sequence: session.sequence + 1 };
-    const [result] = decodeResults(reply.reply.results).results;
-    if (result === undefined || answerOf(result) instanceof RejectionError) throw notExecuted();
+    return reply.reply.results;
   }
 
   async #register() {

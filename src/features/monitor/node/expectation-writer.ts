@@ -10,12 +10,15 @@ import {
   type Expectation,
 } from '../../../core/store/kv/expectations.ts';
 import type { KvStateMachine } from '../../../core/store/kv/index.ts';
+import { answerOf, RejectionError } from '../../redis/engine/batch/answers.ts';
+import { encodeBatch, ownUnit } from '../../redis/engine/batch/batch.ts';
 import { HIDDEN } from '../../redis/engine/batch/hidden-commands.ts';
+import { decodeResults } from '../../redis/engine/batch/results.ts';
 import type { OwnRequests } from '../../hosts/access/own-requests.ts';
 
 export interface ExpectationWriterOptions {
   readonly stateMachine: Pick<KvStateMachine, 'store' | 'isLoading'>;
-  readonly requests: Pick<OwnRequests, 'runCommand'>;
+  readonly requests: Pick<OwnRequests, 'runBatch'>;
   readonly clock: Clock;
   readonly wallMs: () => number;
 }
@@ -47,12 +50,17 @@ export class ExpectationWriter {
   async #send(name: Expectation, value: string): Promise<void> {
     const { requests, clock } = this.#options;
     this.#nextWriteAtMs.set(name, Infinity);
+    const command = HIDDEN.expect.encode([EXPECTATIONS[name], value]);
+    const batch = encodeBatch([{ ...ownUnit([command]), isUnlisted: true }]);
     try {
-      await requests.runCommand(HIDDEN.expect.encode([EXPECTATIONS[name], value]));
-      this.#nextWriteAtMs.delete(name);
+      const [result] = decodeResults(await requests.runBatch(batch)).results;
+      if (result !== undefined && !(answerOf(result) instanceof RejectionError)) {
+        this.#nextWriteAtMs.delete(name);
+        return;
+      }
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
-      this.#nextWriteAtMs.set(name, clock.nowMs() + RETRY_MS);
     }
+    this.#nextWriteAtMs.set(name, clock.nowMs() + RETRY_MS);
   }
 }

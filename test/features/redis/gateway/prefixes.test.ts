@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { addSecondPassword } from '../../../../src/core/admin/members/access.ts';
+import { addSecondPassword } from '../../../../src/features/redis/client/passwords.ts';
 import { checkOffer, levelOfUsers, limitedTo } from '../../../../src/core/store/kv/model/access.ts';
 import {
   commonPrefixes,

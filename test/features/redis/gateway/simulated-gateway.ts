@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 
 import type { Client, Request } from '../../../../src/core/client/client.ts';
 import type { SnapshotDistances } from '../../../../src/core/node/replica/snapshot/snapshotter.ts';
-import { createUser } from '../../../../src/core/admin/members/access.ts';
+import { createUser } from '../../../../src/features/redis/client/passwords.ts';
 import type { OmnikvError } from '../../../../src/core/base/errors.ts';
 import type { FlexibleQuorum } from '../../../../src/core/base/membership.ts';
 import type { UserOffer } from '../../../../src/core/store/kv/model/access.ts';
