@@ -6,7 +6,9 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { allPids, typedNames } from '../core/admin/index.ts';
+import { allPids, nodeNames } from '../core/admin/index.ts';
+import { SCENARIOS } from '../lab/faults/scenario-plan.ts';
+import { faultyLinkNames, linkNamesFrom } from '../lab/faults/typed-names.ts';
 import { scanAll } from '../core/client/scan-pages.ts';
 import {
   connectToCluster,
@@ -126,15 +128,15 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
       const list = start.slice(0, start.lastIndexOf(',') + 1);
       // Except for `member`, a command that requires nodes acts on running ones.
       const offersDown = argument.required !== true || command.id.startsWith('member');
-      const free = typedNames.nodeNames(clusterOf(words)).filter((word) => {
+      const free = nodeNames(clusterOf(words)).filter((word) => {
         return (offersDown || word !== 'down') && !list.split(',').includes(word);
       });
       return free.map((word) => `${list}${word}`);
     }
     case 'links': {
       const cluster = clusterOf(words);
-      if (command.id === 'heal') return typedNames.faultyLinkNames(cluster);
-      return typedNames.linkNamesFrom(cluster, start);
+      if (command.id === 'heal') return faultyLinkNames(cluster);
+      return linkNamesFrom(cluster, start);
     }
     case 'key':
     case 'keys':
@@ -146,7 +148,7 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
     case 'size':
       return ['none'];
     case 'scenario':
-      return typedNames.SCENARIOS;
+      return SCENARIOS;
     case 'word': {
       const { readGlossary } = await import('./glossary.ts');
       return readGlossary().map(({ word }) => word);

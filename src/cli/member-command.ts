@@ -1,13 +1,8 @@
 /** The base class of the commands that change the cluster's membership. */
 
 import { advice, omnikv, type Advice } from '../core/base/advice/index.ts';
-import {
-  changeMembers,
-  hostsOf,
-  nodesWithHosts,
-  readAuthorityOverview,
-  readRetiring,
-} from '../core/admin/index.ts';
+import { changeMembers, hostsOf, nodesWithHosts, readRetiring } from '../core/admin/index.ts';
+import { readAuthorityOverview } from '../features/hosts/admin/rotate-authority.ts';
 import {
   isRemote,
   localProvisioner,

@@ -10,7 +10,8 @@ import {
   renderDiskFaultList,
   renderHealedDisks,
 } from '../lab/cli/render-disks.ts';
-import { breakDisks, diskFaultsOf, healDisks } from '../core/admin/index.ts';
+import { breakDisks, healDisks } from '../lab/faults/disk-faults.ts';
+import { diskFaultsOf } from '../core/admin/nodes/injected-faults.ts';
 import type { DiskFault } from '../core/store/wire/disk-fault.ts';
 
 const ACTIONS = ['delay', 'stall', 'heal'] as const;

@@ -3,7 +3,9 @@
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { linksArgument } from '../lab/cli/link-flags.ts';
 import { renderHealed } from '../lab/cli/render-links.ts';
-import { healAll, healLinks, resolveLinks } from '../core/admin/index.ts';
+import { healAll } from '../lab/faults/disk-faults.ts';
+import { healLinks } from '../lab/faults/link-faults.ts';
+import { resolveLinks } from '../lab/faults/resolve-links.ts';
 
 export default class Heal extends ClusterCommand {
   static override summary = 'Heal all links and disks, or only the named links.';

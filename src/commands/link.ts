@@ -9,7 +9,9 @@ import {
 import { renderBrokenLinks, renderFaultList } from '../lab/cli/render-links.ts';
 import { shapeOf } from '../lab/cli/link-shape.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { breakLinks, linkFaultsOf, resolveLinks } from '../core/admin/index.ts';
+import { breakLinks } from '../lab/faults/link-faults.ts';
+import { linkFaultsOf } from '../core/admin/nodes/injected-faults.ts';
+import { resolveLinks } from '../lab/faults/resolve-links.ts';
 
 export default class Link extends ClusterCommand {
   static override summary = 'Make links slow and lossy; without links, list all faults.';

@@ -5,7 +5,7 @@ import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command
 import { portFlag } from '../cli/base/flags.ts';
 import { gatewayConfigOf, gatewayFlags } from '../features/redis/cli/gateway-flags.ts';
 import { describeAddress } from '../features/redis/cli/redis-gateway.ts';
-import { forgetGateways } from '../core/admin/index.ts';
+import { forgetGateways } from '../features/redis/client/forget-gateways.ts';
 import {
   gatewayDirectoryOf,
   isGatewayConfigured,

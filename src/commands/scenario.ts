@@ -7,7 +7,7 @@ import { string } from '@oclif/core/args';
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { faultDurationFlag, resetFlag } from '../lab/cli/link-flags.ts';
 import { renderScenario } from '../lab/cli/render-links.ts';
-import { runScenario } from '../core/admin/index.ts';
+import { runScenario } from '../lab/faults/scenario.ts';
 
 export default class Scenario extends ClusterCommand {
   static override summary = 'Apply a named partial partition to the running cluster.';

@@ -4,12 +4,9 @@
 
 import { findingLines, textOfLine } from '../../src/features/monitor/cli/render-findings.ts';
 import { SHELL } from '../../src/core/base/advice/index.ts';
-import {
-  findingsOf,
-  statusToJson,
-  type ClusterStatus,
-  type NodeView,
-} from '../../src/core/admin/index.ts';
+import { findingsOf } from '../../src/features/monitor/findings/findings.ts';
+import { statusToJson } from '../../src/features/monitor/findings/status-json.ts';
+import type { ClusterStatus, NodeView } from '../../src/core/admin/index.ts';
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -2,7 +2,7 @@
 
 import { advice, elsewhere, omnikv } from '../../core/base/advice/index.ts';
 import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../../core/admin/index.ts';
+import type { ClusterExplanation } from '../../features/monitor/findings/explain-cluster.ts';
 import type { RecoveryStep } from '../../features/backup/cli/recovery-steps.ts';
 
 /**

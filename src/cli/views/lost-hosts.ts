@@ -13,7 +13,7 @@ import {
 import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.ts';
 import { defaultListen } from '../../features/hosts/founding/index.ts';
 import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../../core/admin/index.ts';
+import type { ClusterExplanation } from '../../features/monitor/findings/explain-cluster.ts';
 import type { RecoveryStep } from '../../features/backup/cli/recovery-steps.ts';
 
 interface Host extends HostAddress {

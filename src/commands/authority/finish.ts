@@ -4,7 +4,7 @@ import {
   rotationTimeoutFlag,
 } from '../../features/hosts/cli/authority-command.ts';
 import { authorityToJson, noteFinished } from '../../features/hosts/cli/render-authority.ts';
-import { finishRotation } from '../../core/admin/index.ts';
+import { finishRotation } from '../../features/hosts/admin/rotate-authority.ts';
 
 export default class AuthorityFinish extends AuthorityCommand {
   static override summary = 'Retire the old authority, and delete its key.';

@@ -6,7 +6,10 @@ import {
   noteKeyHolders,
   nextRotationStep,
 } from '../../features/hosts/cli/render-authority.ts';
-import { readAuthorityOverview, whyNodesAreBehind } from '../../core/admin/index.ts';
+import {
+  readAuthorityOverview,
+  whyNodesAreBehind,
+} from '../../features/hosts/admin/rotate-authority.ts';
 
 export default class Authority extends StoreCommand {
   static override readonly effect = 'reads';

@@ -20,13 +20,12 @@ import { noteRetiringAfterSwitch } from '../../features/backup/cli/render-retiri
 import { OmnikvError } from '../../core/base/errors.ts';
 import { workingDirectory } from '../../core/base/platform/surroundings.ts';
 import type { PublicAuthority } from '../../core/store/kv/model/authority.ts';
+import { collectStatus, readRetiring } from '../../core/admin/index.ts';
 import {
-  collectStatus,
   readAuthorityOverview,
-  readRetiring,
-  replaceAuthority,
   type StepReport,
-} from '../../core/admin/index.ts';
+} from '../../features/hosts/admin/rotate-authority.ts';
+import { replaceAuthority } from '../../features/hosts/admin/replace-authority.ts';
 import {
   readOwnAuthority,
   requireFreeForCopy,

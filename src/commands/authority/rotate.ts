@@ -3,7 +3,7 @@ import {
   rotationTimeoutFlag,
 } from '../../features/hosts/cli/authority-command.ts';
 import { authorityToJson, nextRotationStep } from '../../features/hosts/cli/render-authority.ts';
-import { rotateAuthority } from '../../core/admin/index.ts';
+import { rotateAuthority } from '../../features/hosts/admin/rotate-authority.ts';
 
 export default class AuthorityRotate extends AuthorityCommand {
   static override summary = 'Create a new authority, which the nodes trust too.';

@@ -12,11 +12,11 @@ import { noteRetiringAfterSwitch } from '../../features/backup/cli/render-retiri
 import { OmnikvError } from '../../core/base/errors.ts';
 import {
   awaitSwitchable,
-  readRetiring,
   switchAuthority,
   switchBack,
   type StepReport,
-} from '../../core/admin/index.ts';
+} from '../../features/hosts/admin/rotate-authority.ts';
+import { readRetiring } from '../../core/admin/index.ts';
 
 export default class AuthoritySwitch extends AuthorityCommand {
   static override summary = 'Use only the new authority, or go back to the old.';

@@ -2,7 +2,8 @@ import { omnikv, startNodes } from '../../core/base/advice/index.ts';
 import { ClusterCommand } from '../../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../../cli/base/flags.ts';
 import { memberTable } from '../../cli/views/render-members.ts';
-import { collectStatus, statusToJson } from '../../core/admin/index.ts';
+import { collectStatus } from '../../core/admin/index.ts';
+import { statusToJson } from '../../features/monitor/findings/status-json.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 
 export default class MemberList extends ClusterCommand {

@@ -1,5 +1,5 @@
 /**
- * Status, diagnosis, membership changes and injected faults of a running cluster.
+ * Status, diagnosis and membership changes of a running cluster.
  *
  * This module reaches the nodes only through `ManagedCluster`, and prints nothing.
  */
@@ -12,39 +12,9 @@ export {
   stateOfInvitation,
   type CreatedInvitation,
 } from './members/access.ts';
-export {
-  collectOverview,
-  explainCluster,
-  type ClusterExplanation,
-} from '../../features/monitor/findings/explain-cluster.ts';
 export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.ts';
-export {
-  diskFaultToJson,
-  faultToJson,
-  sentenceOn,
-  statusToJson,
-} from '../../features/monitor/findings/status-json.ts';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.ts';
-export { pastEventToJson } from '../../features/monitor/events/describe-events.ts';
 export { MAX_FAULT_DELAY_MS } from '../config/links-file.ts';
-export {
-  breakDisks,
-  diskFaultsOf,
-  healAll,
-  healDisks,
-  type DisksReport,
-  type HealAllReport,
-} from '../../lab/faults/disk-faults.ts';
-export type { LinkShape } from '../../lab/faults/link-changes.ts';
-export {
-  breakLinks,
-  healLinks,
-  injectConfirmed,
-  linkFaultsOf,
-  type LinksReport,
-} from '../../lab/faults/link-faults.ts';
-export { resolveLinks } from '../../lab/faults/resolve-links.ts';
-export { runScenario, type ScenarioReport } from '../../lab/faults/scenario.ts';
 export { abandonMembers, checkAbandonment } from './members/abandon-members.ts';
 export type { Abandonment } from './members/abandon-plan.ts';
 export { changeMembers, type MemberChange, type MemberReport } from './members/change-members.ts';
@@ -57,19 +27,6 @@ export {
   type UpgradeOverview,
 } from './status/upgrade-overview.ts';
 export {
-  awaitSwitchable,
-  finishRotation,
-  readAuthorityOverview,
-  rotateAuthority,
-  switchAuthority,
-  switchBack,
-  whyNodesAreBehind,
-  type AuthorityOverview,
-  type StepOptions,
-  type StepReport,
-} from '../../features/hosts/admin/rotate-authority.ts';
-export { replaceAuthority } from '../../features/hosts/admin/replace-authority.ts';
-export {
   readRetiring,
   retiringEndsFor,
   retiringNodes,
@@ -80,16 +37,13 @@ export { whoRuns } from './nodes/current-members.ts';
 export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.ts';
 export { findMembers } from './nodes/remote-contact.ts';
 export { nodesWithHosts } from './nodes/host-names.ts';
-export { hostsOf, resolveNode } from './nodes/named-nodes.ts';
+export { hostsOf, nodeNames, resolveNode } from './nodes/named-nodes.ts';
 export { resolveSelectors, type ResolveSelectorsOptions } from './nodes/selectors.ts';
 export { describeReplacedHost, type ReplacedHost } from './members/replaced-host.ts';
 export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.ts';
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.ts';
 export { watchCluster, type ClusterSample } from './status/watch-cluster.ts';
-export * as typedNames from './typed-names.ts';
 export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.ts';
-export { findingsOf, hasRetired, summaryOf } from '../../features/monitor/findings/findings.ts';
 export { archiveLines } from './status/archive-health.ts';
 export { backupNotes } from './status/backup-overview.ts';
 export { nodesThatAre } from './nodes/node-contact.ts';
-export { forgetGateways } from '../../features/redis/client/forget-gateways.ts';

@@ -1,6 +1,6 @@
 /** Converts the flags of `link` into the faults to inject. */
 
-import type { LinkShape } from '../../core/admin/index.ts';
+import type { LinkShape } from '../faults/link-changes.ts';
 import { usageError } from '../../cli/base/to-omnikv-error.ts';
 
 export interface LinkShapeFlags {

@@ -6,7 +6,8 @@
  */
 
 import { advice, omnikv } from '../../core/base/advice/index.ts';
-import { diskFaultToJson, type DisksReport } from '../../core/admin/index.ts';
+import { diskFaultToJson } from '../../features/monitor/findings/status-json.ts';
+import type { DisksReport } from '../faults/disk-faults.ts';
 import type { NodeDiskFault } from '../../core/store/wire/disk-fault.ts';
 import type { Output } from '../../cli/terminal/output.ts';
 import { diskFaultLines, healedDiskLines } from './render-faults.ts';

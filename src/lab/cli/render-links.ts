@@ -5,13 +5,10 @@
  */
 
 import { advice, omnikv } from '../../core/base/advice/index.ts';
-import {
-  diskFaultToJson,
-  type HealAllReport,
-  type LinksReport,
-  type ScenarioReport,
-  faultToJson,
-} from '../../core/admin/index.ts';
+import { diskFaultToJson, faultToJson } from '../../features/monitor/findings/status-json.ts';
+import type { HealAllReport } from '../faults/disk-faults.ts';
+import type { LinksReport } from '../faults/link-faults.ts';
+import type { ScenarioReport } from '../faults/scenario.ts';
 import type { JsonObject, Output } from '../../cli/terminal/output.ts';
 import { faultLines, healedDiskLines, healedLines } from './render-faults.ts';
 

@@ -3,11 +3,10 @@
  * nodes in the same way. A disk has one fault and one expiry time, and a command replaces both.
  */
 
-import { epochMs } from '../../core/base/platform/node/real-time.ts';
 import type { DiskFault, NodeDiskFault } from '../../core/store/wire/disk-fault.ts';
 import type { ManagedCluster, OnStep } from '../../core/admin/nodes/managed-cluster.ts';
-import { withoutExpired } from './link-changes.ts';
-import { changeLinksFile, tellNodes, type LinksReport, type UnreachedNode } from './link-faults.ts';
+import { changeLinksFile, type LinksReport } from './link-faults.ts';
+import { tellNodes, type UnreachedNode } from '../../core/admin/nodes/injected-faults.ts';
 
 export interface BreakDisksOptions {
   readonly pids: readonly number[];
@@ -33,11 +32,6 @@ export interface DisksReport {
 /** The result of healing all links and all disks. */
 export interface HealAllReport extends LinksReport {
   readonly healedDisks: readonly NodeDiskFault[];
-}
-
-/** Returns the faults in effect on this host. This works even if no node is running. */
-export function diskFaultsOf(cluster: ManagedCluster): readonly NodeDiskFault[] {
-  return ofNodes(withoutExpired(cluster.readLinks(), epochMs()).disks, cluster.pids);
 }
 
 export async function breakDisks(

@@ -32,12 +32,6 @@ export interface NewFaults {
   readonly expiresAtEpochMs: number | undefined;
 }
 
-export function withoutExpired(file: LinksFile, nowEpochMs: number): LinksFile {
-  const isLive = (fault: { readonly expiresAtEpochMs: number | undefined }): boolean =>
-    (fault.expiresAtEpochMs ?? Infinity) > nowEpochMs;
-  return { ...file, faults: file.faults.filter(isLive), disks: file.disks.filter(isLive) };
-}
-
 export function withFaults(file: LinksFile, options: NewFaults): LinksFile {
   const faults = new Map(file.faults.map((fault) => [linkKey(fault), fault]));
   for (const { from, to } of options.links) {

@@ -6,19 +6,22 @@
  */
 
 import { showLogs } from '../../core/base/advice/index.ts';
-import type { Client } from '../../core/client/index.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { epochMs } from '../../core/base/platform/node/real-time.ts';
 import type { DirectedFault } from '../../core/store/wire/link-fault.ts';
 import {
   faultsOf,
   withFaults,
-  withoutExpired,
   withoutFaults,
   withResets,
   type LinkChange,
 } from './link-changes.ts';
 import type { DirectedLink } from './link-spec.ts';
+import {
+  tellNodes,
+  withoutExpired,
+  type UnreachedNode,
+} from '../../core/admin/nodes/injected-faults.ts';
 import type { ManagedCluster, OnStep } from '../../core/admin/nodes/managed-cluster.ts';
 import type { LinksFile } from '../../core/config/links-file.ts';
 
@@ -40,14 +43,6 @@ export interface HealLinksOptions {
   readonly onStep?: OnStep | undefined;
 }
 
-/** A live node that did not confirm the change. */
-export interface UnreachedNode {
-  readonly pid: number;
-  readonly problem: string;
-  /** A paused node applies the change when it is resumed. */
-  readonly isPaused?: boolean;
-}
-
 export interface LinksReport {
   /** The faults that were injected, or the faults that were healed. */
   readonly changed: readonly DirectedFault[];
@@ -56,14 +51,8 @@ export interface LinksReport {
   readonly unreached: readonly UnreachedNode[];
 }
 
-const RELOAD_TIMEOUT_MS = 1_000;
-/** A node on a busy machine can miss a few of the timeouts above. */
+/** A node on a busy machine can miss a few of the timeouts of `tellNodes`. */
 const MAX_INJECTIONS = 5;
-
-/** Returns the faults in effect on this host. This works even if no node is running. */
-export function linkFaultsOf(cluster: ManagedCluster): readonly DirectedFault[] {
-  return withoutExpired(cluster.readLinks(), epochMs()).faults;
-}
 
 export async function breakLinks(
   cluster: ManagedCluster,
@@ -132,37 +121,4 @@ export async function changeLinksFile(
     return changed.after;
   }, options.onStep);
   return changed;
-}
-
-/**
- * Tells the running and starting nodes among `pids` to reload their faults. Returns the nodes
- * that did not confirm, including paused ones.
- */
-export async function tellNodes(
-  cluster: ManagedCluster,
-  pids: readonly number[],
-): Promise<readonly UnreachedNode[]> {
-  const states = await Promise.all(pids.map(cluster.stateOf));
-  const live = pids.filter((_, at) => states[at] === 'running' || states[at] === 'starting');
-  const paused = pids.filter((_, at) => states[at] === 'paused');
-  const unreached = paused.map((pid) => ({ pid, problem: 'it is paused', isPaused: true }));
-  // A cluster that never ran has no socket directory to connect through.
-  if (live.length === 0) return unreached;
-  const client = await cluster.connect();
-  try {
-    const problems = await Promise.all(live.map(async (pid) => await tell(client, pid)));
-    return [...unreached, ...problems.flat()].sort((a, b) => a.pid - b.pid);
-  } finally {
-    client.close();
-  }
-}
-
-async function tell(client: Client, pid: number): Promise<readonly UnreachedNode[]> {
-  try {
-    await client.send({ kind: 'reloadFaults' }, { node: pid, deadlineMs: RELOAD_TIMEOUT_MS });
-    return [];
-  } catch (error) {
-    if (!(error instanceof OmnikvError)) throw error;
-    return [{ pid, problem: error.message }];
-  }
 }

@@ -25,22 +25,18 @@ import {
   type LocalCluster,
 } from '../../core/cluster/index.ts';
 import { runChaos } from '../faults/chaos.ts';
+import { breakDisks, healAll, healDisks } from '../faults/disk-faults.ts';
+import { breakLinks, healLinks, injectConfirmed } from '../faults/link-faults.ts';
 import {
-  breakDisks,
-  breakLinks,
   changeMembers,
-  healAll,
-  healDisks,
-  healLinks,
-  injectConfirmed,
   MAX_FAULT_DELAY_MS,
   moveLeader,
   parseWaitCondition,
-  resolveLinks,
   resolveSelectors,
   verifyCluster,
   waitFor,
 } from '../../core/admin/index.ts';
+import { resolveLinks } from '../faults/resolve-links.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS, DEFAULT_START_TIMEOUT_MS } from '../../core/base/limits.ts';
 import { nowMs, sleep } from '../../core/base/platform/node/real-time.ts';

@@ -9,7 +9,7 @@ import {
   hasOddLink,
   shortFault,
 } from '../../../src/cli/views/draw-cluster.ts';
-import { sentenceOn } from '../../../src/core/admin/index.ts';
+import { sentenceOn } from '../../../src/features/monitor/findings/status-json.ts';
 import { overviewOf } from '../../../src/core/admin/status/cluster-overview.ts';
 import { NO_FAULT } from '../../../src/core/store/wire/link-fault.ts';
 import { labPicture, labSummary, labStatus, type Lab } from '../../support/lab-status.ts';

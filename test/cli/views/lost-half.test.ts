@@ -8,7 +8,8 @@ import { SHELL } from '../../../src/core/base/advice/index.ts';
 import type { LinkStatus, NodeStatus } from '../../../src/core/store/wire/node-status.ts';
 import { failedDialsOf } from '../../../src/core/admin/diagnosis/connections.ts';
 import { lostHalfOf } from '../../../src/core/admin/diagnosis/lost-half.ts';
-import type { ClusterExplanation, ClusterStatus } from '../../../src/core/admin/index.ts';
+import type { ClusterExplanation } from '../../../src/features/monitor/findings/explain-cluster.ts';
+import type { ClusterStatus } from '../../../src/core/admin/index.ts';
 import { configurationOf } from '../../support/abandonment.ts';
 
 /** What `why` adds for nodes in these states, if the running ones report `link` for all others. */

@@ -3,7 +3,9 @@
 import { expect, it } from 'vitest';
 
 import { statusNotes } from '../../../src/cli/views/render-status.ts';
-import { archiveLines, findingsOf, statusToJson } from '../../../src/core/admin/index.ts';
+import { archiveLines } from '../../../src/core/admin/index.ts';
+import { findingsOf } from '../../../src/features/monitor/findings/findings.ts';
+import { statusToJson } from '../../../src/features/monitor/findings/status-json.ts';
 import { overviewOf } from '../../../src/core/admin/status/cluster-overview.ts';
 import { labStatus } from '../../support/lab-status.ts';
 

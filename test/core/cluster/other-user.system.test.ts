@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { changeMembers, healLinks } from '../../../src/core/admin/index.ts';
+import { changeMembers } from '../../../src/core/admin/index.ts';
+import { healLinks } from '../../../src/lab/faults/link-faults.ts';
 import {
   destroyCluster,
   initCluster,

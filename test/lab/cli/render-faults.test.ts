@@ -1,6 +1,6 @@
 /** Faults as text, for commands and for status. */
 
-import { faultToJson } from '../../../src/core/admin/index.ts';
+import { faultToJson } from '../../../src/features/monitor/findings/status-json.ts';
 import { describe, expect, it } from 'vitest';
 
 import { faultLines, healedLines, renderFaults } from '../../../src/lab/cli/render-faults.ts';

@@ -2,12 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import {
-  withFaults,
-  withoutExpired,
-  withoutFaults,
-  withResets,
-} from '../../../src/lab/faults/link-changes.ts';
+import { withFaults, withoutFaults, withResets } from '../../../src/lab/faults/link-changes.ts';
+import { withoutExpired } from '../../../src/core/admin/nodes/injected-faults.ts';
 import { NO_LINKS } from '../../../src/core/config/links-file.ts';
 import { CUT, NO_FAULT } from '../../../src/core/store/wire/link-fault.ts';
 

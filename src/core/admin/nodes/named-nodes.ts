@@ -1,7 +1,7 @@
 /** Finds the node that a user has named by its id or its host, and names nodes in messages. */
 
 import { OmnikvError } from '../../base/errors.ts';
-import { hostNames, nodesNamed, type AddressedNode } from './host-names.ts';
+import { NODE_WORDS, hostNames, nodesNamed, type AddressedNode } from './host-names.ts';
 import { allPids, type ManagedCluster } from './managed-cluster.ts';
 import { findMembers } from './remote-contact.ts';
 
@@ -56,4 +56,9 @@ export function hostsOf(cluster: ManagedCluster): ReadonlyMap<number, string> {
   const { network } = cluster;
   if (network.remotePids.length === 0) return new Map();
   return hostNames(allPids(cluster).map((pid) => ({ pid, address: network.addressOf(pid) })));
+}
+
+/** The names of nodes that shell completion offers. */
+export function nodeNames(cluster: ManagedCluster): readonly string[] {
+  return [...cluster.pids.map(String), ...hostsOf(cluster).values(), ...NODE_WORDS];
 }

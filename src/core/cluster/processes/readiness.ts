@@ -20,7 +20,7 @@ import type { Membership } from '../../base/membership.ts';
 import type { NodeStatus } from '../../store/wire/node-status.ts';
 import type { OnStep, NodeAnswer } from '../../admin/nodes/managed-cluster.ts';
 import type { Cluster } from '../directory/find-cluster.ts';
-import { diskFaultsOf } from '../../../lab/faults/disk-faults.ts';
+import { diskFaultsOf } from '../../admin/nodes/injected-faults.ts';
 import { learnedOf } from '../../admin/status/cluster-overview.ts';
 import { failureOf, type LaunchedNode } from './launch-nodes.ts';
 import { describeSilence, waitNotice } from '../../admin/nodes/wait-notice.ts';

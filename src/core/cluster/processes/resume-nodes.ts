@@ -6,7 +6,7 @@
  */
 
 import type { Cluster } from '../directory/find-cluster.ts';
-import { tellNodes } from '../../../lab/faults/link-faults.ts';
+import { tellNodes } from '../../admin/nodes/injected-faults.ts';
 import { inspectNode, signalProcess, waitUntilContinued } from './node-process.ts';
 import type { PauseOptions } from './pause-nodes.ts';
 import { staleSignalError } from './stop-nodes.ts';

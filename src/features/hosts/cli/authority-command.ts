@@ -1,7 +1,7 @@
 /** The base class of the commands with which an admin rotates the certificate authority. */
 
 import { DEFAULT_ROTATION_TIMEOUT_MS } from '../../../core/base/limits.ts';
-import type { StepOptions } from '../../../core/admin/index.ts';
+import type { StepOptions } from '../admin/rotate-authority.ts';
 import type { Client } from '../../../core/client/index.ts';
 import { byDefault, durationFlag } from '../../../cli/base/flags.ts';
 import { StoreCommand, type StoreFlags } from '../../../cli/operations/store-command.ts';

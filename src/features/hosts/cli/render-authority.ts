@@ -3,7 +3,8 @@
 import { advice, elsewhere, omnikv, type Advice } from '../../../core/base/advice/index.ts';
 import { isIssuedByCluster } from '../../../core/store/wire/node-status.ts';
 import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { AuthorityOverview, ClusterStatus, StepReport } from '../../../core/admin/index.ts';
+import type { AuthorityOverview, StepReport } from '../admin/rotate-authority.ts';
+import type { ClusterStatus } from '../../../core/admin/index.ts';
 import { keyHolderProblem } from '../../monitor/findings/readings/authority.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';

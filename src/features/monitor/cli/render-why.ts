@@ -1,6 +1,6 @@
 /** Renders the result of `why` as text and as JSON. */
 
-import type { ClusterExplanation } from '../../../core/admin/index.ts';
+import type { ClusterExplanation } from '../findings/explain-cluster.ts';
 import type {
   Remedy,
   RemedySet,

@@ -7,7 +7,7 @@ import {
   type Condition,
   type FindingId,
 } from '../../../../src/features/monitor/findings/conditions.ts';
-import { findingsOf } from '../../../../src/core/admin/index.ts';
+import { findingsOf } from '../../../../src/features/monitor/findings/findings.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { EXAMPLES } from '../../../support/finding-examples.ts';
 

@@ -13,13 +13,9 @@ import {
   type Condition,
 } from '../../../../src/features/monitor/findings/conditions.ts';
 import { explainStatus } from '../../../../src/features/monitor/findings/explain-cluster.ts';
-import {
-  findingsOf,
-  sentenceOn,
-  statusToJson,
-  type ClusterStatus,
-  type ManagedCluster,
-} from '../../../../src/core/admin/index.ts';
+import { findingsOf } from '../../../../src/features/monitor/findings/findings.ts';
+import { sentenceOn, statusToJson } from '../../../../src/features/monitor/findings/status-json.ts';
+import type { ClusterStatus, ManagedCluster } from '../../../../src/core/admin/index.ts';
 import { overviewOf } from '../../../../src/core/admin/status/cluster-overview.ts';
 import { describeAnswers } from '../../../../src/core/admin/status/cluster-status.ts';
 import { Scenes } from '../../../../src/lab/dashboard/scenes.ts';

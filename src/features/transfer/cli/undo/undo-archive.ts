@@ -12,7 +12,10 @@ import {
 import { OmnikvError } from '../../../../core/base/errors.ts';
 import { printable } from '../../../../core/base/text.ts';
 import type { ArchiveLocation } from '../../../../core/store/wire/node-status.ts';
-import { explainCluster, type ClusterExplanation } from '../../../../core/admin/index.ts';
+import {
+  explainCluster,
+  type ClusterExplanation,
+} from '../../../monitor/findings/explain-cluster.ts';
 import { isArchive } from '../../../backup/archive/index.ts';
 import { requireAnswer } from '../../../../core/files/index.ts';
 import { isBucketUrl } from '../../../backup/object-store/index.ts';

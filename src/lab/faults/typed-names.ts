@@ -1,20 +1,13 @@
-/** The names of nodes, links and scenarios that shell completion offers. */
+/** The names of links that shell completion offers. */
 
-import { linkFaultsOf } from '../../lab/faults/link-faults.ts';
-import { OTHERS } from '../../lab/faults/resolve-links.ts';
-import { NODE_WORDS } from './nodes/host-names.ts';
-import { hostsOf } from './nodes/named-nodes.ts';
-import { linkNames } from './diagnosis/diagnosis.ts';
-import type { ManagedCluster } from './nodes/managed-cluster.ts';
-
-export { SCENARIOS } from '../../lab/faults/scenario-plan.ts';
+import { linkFaultsOf } from '../../core/admin/nodes/injected-faults.ts';
+import { OTHERS } from './resolve-links.ts';
+import { nodeNames } from '../../core/admin/nodes/named-nodes.ts';
+import { linkNames } from '../../core/admin/diagnosis/diagnosis.ts';
+import type { ManagedCluster } from '../../core/admin/nodes/managed-cluster.ts';
 
 /** The number of links grows quadratically, so only the links among the first nodes are offered. */
 const MAX_LINKED_NODES = 5;
-
-export function nodeNames(cluster: ManagedCluster): readonly string[] {
-  return [...cluster.pids.map(String), ...hostsOf(cluster).values(), ...NODE_WORDS];
-}
 
 /** Completes a link such as `1-3`. If `start` contains a `-`, offers every valid right side. */
 export function linkNamesFrom(cluster: ManagedCluster, start: string): readonly string[] {
