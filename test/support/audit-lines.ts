@@ -16,7 +16,7 @@ import {
   ClientService,
   type ClientServiceOptions,
 } from '../../src/core/node/server/client-service.ts';
-import { RequestMeter } from '../../src/features/monitor/node/request-meter.ts';
+import { RequestMeter } from '../../src/core/node/server/request-meter.ts';
 
 export class AuditLines {
   nowMs = 0;

@@ -19,7 +19,7 @@ export const AUDIT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule N53',
     edits: [
       {
-        file: 'src/features/hosts/access/audited-sink.ts',
+        file: 'src/core/node/server/audited-sink.ts',
         find: '      record(body);\n      sink.replyNow',
         replace: '      sink.replyNow',
       },

@@ -9,7 +9,7 @@ import { hasEqualBytes } from '../../../src/core/base/bytes.ts';
 import { KvStateMachine } from '../../../src/core/store/kv/index.ts';
 import type { AcceptedClient } from '../../../src/core/transport/accepted-client.ts';
 import type { ClientRequestBody, ServerReplyBody } from '../../../src/core/store/wire/index.ts';
-import { RequestMeter } from '../../../src/features/monitor/node/request-meter.ts';
+import { RequestMeter } from '../../../src/core/node/server/request-meter.ts';
 import { ClientService } from '../../../src/core/node/server/client-service.ts';
 import { SnapshotDownload } from '../../../src/core/node/server/snapshot-download.ts';
 import { realPorts } from '../../../src/core/client/real-ports.ts';

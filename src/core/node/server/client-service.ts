@@ -28,16 +28,16 @@ import {
 } from '../../store/wire/requests.ts';
 import type { Operation } from '../../store/kv/operations/index.ts';
 import { DONE, type AuditLog } from '../../base/platform/audit-log.ts';
-import { actorOf, audited, type ClientSink } from '../../../features/hosts/access/audited-sink.ts';
+import { actorOf, audited, type ClientSink } from './audited-sink.ts';
 import type { Invited } from '../../../features/hosts/access/invitations.ts';
-import type { MemberAudit } from '../../../features/hosts/access/member-audit.ts';
+import type { MemberAudit } from './member-audit.ts';
 import { refusalOf } from '../../../features/hosts/access/own-requests.ts';
 import type { NodeAuthority } from '../../../features/hosts/authority/node-authority.ts';
 import { BusyNotices } from './busy-notices.ts';
 import type { BackupWatch } from '../../../features/backup/node/backup-watch.ts';
 import type { ReportedGateways } from '../../../features/redis/node/reported-gateways.ts';
-import type { RequestMeter } from '../../../features/monitor/node/request-meter.ts';
-import type { TrafficReports } from '../../../features/monitor/node/traffic-reports.ts';
+import type { RequestMeter } from './request-meter.ts';
+import type { TrafficReports } from '../../../features/redis/node/traffic-reports.ts';
 import type { SnapshotDownload } from './snapshot-download.ts';
 import { ticketBytes } from '../../store/kv/locks.ts';
 

@@ -41,7 +41,7 @@ import type { Reconfiguration } from '../../store/wire/client-messages.ts';
 import { versionOfLevel } from '../../store/wire/handshake-codec.ts';
 import { commandStopSigns, ENTRY_COMPARISON } from '../../store/wire/index.ts';
 import { abandon } from './abandonment.ts';
-import { MemberAudit } from '../../../features/hosts/access/member-audit.ts';
+import { MemberAudit } from './member-audit.ts';
 import { ClientService, type ClientServiceOptions } from './client-service.ts';
 import { DataFileWatch } from './data-file-watch.ts';
 import { ForkMark } from './fork-mark.ts';

@@ -51,30 +51,30 @@ import {
 import { PeerSearch } from '../../../features/hosts/access/peer-search.ts';
 import { NodeAuthority } from '../../../features/hosts/authority/node-authority.ts';
 import { CurrentDigest } from './current-digest.ts';
-import { DamagedNode } from './damaged-node.ts';
+import { DamagedNode } from '../../../features/hosts/node/damaged-node.ts';
 import { FaultLoader } from './fault-loader.ts';
 import { FaultyDisk } from './faulty-disk.ts';
 import { LowPriorityStart } from './low-priority-start.ts';
 import { NodeMemory } from './memory-budget.ts';
 import { ArchiverWatch } from '../../../features/backup/node/archiver-watch.ts';
 import { BackupWatch } from '../../../features/backup/node/backup-watch.ts';
-import { StatusFileCheck } from '../../../features/monitor/node/status-file-check.ts';
+import { StatusFileCheck } from './status-file-check.ts';
 import { causeOfLockout, conditionsOf } from '../../../features/monitor/node/own-conditions.ts';
 import { DiskWatch } from '../../../features/monitor/node/disk-watch.ts';
 import { Histogram } from './exposition.ts';
 import { watchFirstUse } from '../../../features/monitor/node/first-use.ts';
 import { GatewayWatch } from '../../../features/redis/node/gateway-watch.ts';
-import { InstallationWatch } from '../../../features/monitor/node/installation-watch.ts';
-import { Lockouts } from '../../../features/monitor/node/lockouts.ts';
-import { NodeMonitor } from '../../../features/monitor/node/node-monitor.ts';
-import { QuorumWatch } from '../../../features/monitor/node/quorum-watch.ts';
+import { InstallationWatch } from '../../../features/hosts/node/installation-watch.ts';
+import { Lockouts } from '../../../features/hosts/node/lockouts.ts';
+import { NodeMonitor } from '../../../features/monitor/node/monitor-part.ts';
+import { QuorumWatch } from './quorum-watch.ts';
 import { ReportedGateways } from '../../../features/redis/node/reported-gateways.ts';
-import { TrafficReports } from '../../../features/monitor/node/traffic-reports.ts';
-import { RequestMeter } from '../../../features/monitor/node/request-meter.ts';
+import { TrafficReports } from '../../../features/redis/node/traffic-reports.ts';
+import { RequestMeter } from './request-meter.ts';
 import { SymptomWatch } from '../../../features/monitor/node/symptom-watch.ts';
 import { ZoneWatch } from '../../../features/monitor/node/zone-watch.ts';
 import { NodeHost, type NodeHostHandlers } from './node-host.ts';
-import { NodeNetwork } from './node-network.ts';
+import { NodeNetwork } from '../../../features/hosts/node/node-network.ts';
 import { openNodeStorage } from './node-storage.ts';
 import type { RecentEvents } from './recent-events.ts';
 import { RescueAgreement } from '../../../features/backup/node/rescue-agreement.ts';
@@ -86,7 +86,7 @@ import { OtherClusters } from '../../../features/backup/succession/other-cluster
 import { Retirement } from '../../../features/backup/succession/retirement.ts';
 import { expectationOf, expectsGateway } from '../../store/kv/expectations.ts';
 import { OwnRequests } from '../../../features/hosts/access/own-requests.ts';
-import { ExpectationWriter } from '../../../features/monitor/node/expectation-writer.ts';
+import { ExpectationWriter } from '../../../features/redis/node/expectation-writer.ts';
 import { QueueWatch } from '../../../features/queues/node/queue-watch.ts';
 
 export interface ServerNodeOptions {

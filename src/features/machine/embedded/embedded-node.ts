@@ -38,7 +38,7 @@ import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
 import type { MemorySnapshot } from '../../../core/node/replica/snapshot/memory-snapshot.ts';
 import type { ClientServiceOptions } from '../../../core/node/server/client-service.ts';
-import { RequestMeter } from '../../monitor/node/request-meter.ts';
+import { RequestMeter } from '../../../core/node/server/request-meter.ts';
 import { NodeHost } from '../../../core/node/server/node-host.ts';
 import { SnapshotDownload } from '../../../core/node/server/snapshot-download.ts';
 import type { PersistentStorage } from '../../../core/log/storage/index.ts';

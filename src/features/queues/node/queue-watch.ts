@@ -10,7 +10,7 @@ import { workerKeys } from '../job-queues/index.ts';
 import { expectationOf } from '../../../core/store/kv/expectations.ts';
 import type { KvStateMachine } from '../../../core/store/kv/index.ts';
 import type { Replica } from '../../../core/node/replica/replica.ts';
-import type { ExpectationWriter } from '../../monitor/node/expectation-writer.ts';
+import type { ExpectationWriter } from '../../redis/node/expectation-writer.ts';
 import type { Exposition } from '../../../core/node/server/exposition.ts';
 import { KnownQueues, type Reading } from './known-queues.ts';
 import { measureQueue, type QueueFigures } from './measure-queue.ts';

@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { RequestMeter } from '../../../../src/features/monitor/node/request-meter.ts';
+import { RequestMeter } from '../../../../src/core/node/server/request-meter.ts';
 import { ClientService } from '../../../../src/core/node/server/client-service.ts';
 import { SnapshotDownload } from '../../../../src/core/node/server/snapshot-download.ts';
 import { VirtualTime } from '../../client/virtual-time.ts';

@@ -12,7 +12,7 @@ import { ignoreSuccessor } from '../../../../src/features/backup/cluster/ignore-
 import {
   QuorumWatch,
   type QuorumWatchOptions,
-} from '../../../../src/features/monitor/node/quorum-watch.ts';
+} from '../../../../src/core/node/server/quorum-watch.ts';
 import { Retirement } from '../../../../src/features/backup/succession/retirement.ts';
 import { Succession } from '../../../../src/features/backup/succession/succession.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';

@@ -17,7 +17,7 @@ import { DECLARATIONS, type Operation } from '../../../../src/core/store/kv/oper
 import { ClientService } from '../../../../src/core/node/server/client-service.ts';
 import { SnapshotDownload } from '../../../../src/core/node/server/snapshot-download.ts';
 import { VirtualTime } from '../../../core/client/virtual-time.ts';
-import { RequestMeter } from '../../../../src/features/monitor/node/request-meter.ts';
+import { RequestMeter } from '../../../../src/core/node/server/request-meter.ts';
 import type {
   AcceptedClient,
   AcceptedClientHandlers,

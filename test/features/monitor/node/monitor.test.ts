@@ -12,7 +12,7 @@ import {
   whyNotReady,
   type ReadinessSource,
 } from '../../../../src/features/monitor/node/readiness.ts';
-import { RequestTimer } from '../../../../src/features/monitor/node/request-meter.ts';
+import { RequestTimer } from '../../../../src/core/node/server/request-meter.ts';
 import type { Symptom } from '../../../../src/core/store/wire/node-status.ts';
 
 describe('the text format', () => {

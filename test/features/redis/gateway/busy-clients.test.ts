@@ -8,7 +8,7 @@ import type { GatewayReport } from '../../../../src/core/store/wire/node-status.
 import { busyClientsOf } from '../../../../src/core/admin/status/busy-clients.ts';
 import type { ClusterOverview } from '../../../../src/core/admin/status/cluster-overview.ts';
 import { Client, type Request } from '../../../../src/core/client/client.ts';
-import { TrafficReports } from '../../../../src/features/monitor/node/traffic-reports.ts';
+import { TrafficReports } from '../../../../src/features/redis/node/traffic-reports.ts';
 import { withTraffic } from '../../../../src/features/redis/gateway/process/report-sinks.ts';
 import { SimulatedCluster } from './simulated-gateway.ts';
 

@@ -9,7 +9,7 @@
 
 import { unlink } from 'node:fs/promises';
 
-import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
+import { nodeClock } from '../../base/platform/node/node-clock.ts';
 
 /** Bounds the work that a client can cause by polling. */
 const MIN_INTERVAL_MS = 250;

@@ -6,11 +6,11 @@
  * which the leader makes for an invitation, and survives a crash of the leader.
  */
 
-import { LOCAL, type Actor, type AuditDetails } from '../../../core/base/audit.ts';
-import { AUDIT_MEMBER_CHANGE_MS } from '../../../core/base/limits.ts';
-import type { Configuration } from '../../../core/base/membership.ts';
-import { DONE, type AuditLog, type AuditOutcome } from '../../../core/base/platform/audit-log.ts';
-import type { Scheduler, Timer } from '../../../core/base/platform/ports/index.ts';
+import { LOCAL, type Actor, type AuditDetails } from '../../base/audit.ts';
+import { AUDIT_MEMBER_CHANGE_MS } from '../../base/limits.ts';
+import type { Configuration } from '../../base/membership.ts';
+import { DONE, type AuditLog, type AuditOutcome } from '../../base/platform/audit-log.ts';
+import type { Scheduler, Timer } from '../../base/platform/ports/index.ts';
 
 type Members = Pick<Configuration, 'configurationId' | 'members'>;
 

@@ -1,14 +1,14 @@
 /** What a running node does about damage to its files that it cannot repair (D50, M32). */
 
-import { bytesOfHex } from '../../base/bytes.ts';
-import type { Endpoint } from '../../base/endpoint.ts';
-import type { Credentials } from '../../base/identity.ts';
-import type { LiveNode } from '../../base/live-node.ts';
-import type { Scheduler, Timer } from '../../base/platform/ports/index.ts';
-import { ClientConnection } from '../../transport/client-connection.ts';
-import type { NodeStatus } from '../../store/wire/node-status.ts';
-import type { NodeAccess } from '../../../features/hosts/access/node-access.ts';
-import type { NodeHost } from './node-host.ts';
+import { bytesOfHex } from '../../../core/base/bytes.ts';
+import type { Endpoint } from '../../../core/base/endpoint.ts';
+import type { Credentials } from '../../../core/base/identity.ts';
+import type { LiveNode } from '../../../core/base/live-node.ts';
+import type { Scheduler, Timer } from '../../../core/base/platform/ports/index.ts';
+import { ClientConnection } from '../../../core/transport/client-connection.ts';
+import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
+import type { NodeAccess } from '../access/node-access.ts';
+import type { NodeHost } from '../../../core/node/server/node-host.ts';
 
 const ASK_EVERY_MS = 1_000;
 const ASK_MS = 10_000;

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { AUDIT_MEMBER_CHANGE_MS } from '../../../../src/core/base/limits.ts';
-import { MemberAudit } from '../../../../src/features/hosts/access/member-audit.ts';
+import { MemberAudit } from '../../../../src/core/node/server/member-audit.ts';
 import { AuditLines } from '../../../support/audit-lines.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
 

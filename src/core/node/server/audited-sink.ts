@@ -1,19 +1,19 @@
 /** Connects a client's requests to the audit log. */
 
-import { LOCAL, type Actor } from '../../../core/base/audit.ts';
-import { describeIdentity, type Caller } from '../../../core/base/identity.ts';
+import { LOCAL, type Actor } from '../../base/audit.ts';
+import { describeIdentity, type Caller } from '../../base/identity.ts';
 import {
   DONE,
   outcomeOfError,
   type AuditLog,
   type AuditOutcome,
-} from '../../../core/base/platform/audit-log.ts';
+} from '../../base/platform/audit-log.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,
-} from '../../../core/store/wire/client-messages.ts';
-import { auditOf } from '../../../core/store/wire/requests.ts';
-import type { ReplySink } from '../../../core/node/replica/requests/request.ts';
+} from '../../store/wire/client-messages.ts';
+import { auditOf } from '../../store/wire/requests.ts';
+import type { ReplySink } from '../replica/requests/request.ts';
 import type { MemberAudit } from './member-audit.ts';
 
 /** Every response to a client passes through this, so that no outcome escapes the audit. */

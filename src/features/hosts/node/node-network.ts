@@ -9,32 +9,32 @@ import {
   ensureAuthority,
   ensureNodeCredentials,
   readNodeCredentials,
-} from '../../../features/hosts/certificates/index.ts';
-import type { ClusterLayout } from '../../config/cluster-layout.ts';
-import type { NetworkConfig } from '../../config/network-config.ts';
-import { formatEndpoint, parseTcpEndpoint } from '../../base/endpoint.ts';
-import { reasonOf } from '../../base/errors.ts';
-import type { Credentials, Identity } from '../../base/identity.ts';
-import { LastReason } from '../../base/last-reason.ts';
-import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../base/limits.ts';
-import { nodeClock } from '../../base/platform/node/node-clock.ts';
-import { nodeScheduler } from '../../base/platform/node/node-scheduler.ts';
-import type { Logger, Timer } from '../../base/platform/ports/index.ts';
-import type { SocketServer } from '../../transport/socket-server.ts';
-import type { ForwarderOptions } from '../../../features/hosts/port/forwarder.ts';
+} from '../certificates/index.ts';
+import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import type { NetworkConfig } from '../../../core/config/network-config.ts';
+import { formatEndpoint, parseTcpEndpoint } from '../../../core/base/endpoint.ts';
+import { reasonOf } from '../../../core/base/errors.ts';
+import type { Credentials, Identity } from '../../../core/base/identity.ts';
+import { LastReason } from '../../../core/base/last-reason.ts';
+import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../../core/base/limits.ts';
+import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
+import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
+import type { Logger, Timer } from '../../../core/base/platform/ports/index.ts';
+import type { SocketServer } from '../../../core/transport/socket-server.ts';
+import type { ForwarderOptions } from '../port/forwarder.ts';
 import {
   callNode,
   type CallService,
   type NodeAnswer,
   type NodeCall,
-} from '../../../features/hosts/port/node-service.ts';
-import type { PskService } from '../../../features/hosts/port/psk-service.ts';
-import { contextOf } from '../../../features/hosts/tls/tls-connect.ts';
-import type { CertificateProblem } from '../../../features/hosts/tls/tls-context.ts';
+} from '../port/node-service.ts';
+import type { PskService } from '../port/psk-service.ts';
+import { contextOf } from '../tls/tls-connect.ts';
+import type { CertificateProblem } from '../tls/tls-context.ts';
 import {
   TlsListener,
   type TlsListenerCounters,
-} from '../../../features/hosts/port/tls-listener.ts';
+} from '../port/tls-listener.ts';
 
 export interface NodeNetworkOptions {
   readonly layout: ClusterLayout;

@@ -6,10 +6,10 @@
  * read and the first write of a turn are timed, and each counts for all of its kind in that turn.
  */
 
-import type { ErrorId } from '../../../core/base/errors.ts';
-import type { Clock } from '../../../core/base/platform/ports/index.ts';
-import type { ReplySink } from '../../../core/node/replica/requests/request.ts';
-import { Histogram } from '../../../core/node/server/exposition.ts';
+import type { ErrorId } from '../../base/errors.ts';
+import type { Clock } from '../../base/platform/ports/index.ts';
+import type { ReplySink } from '../replica/requests/request.ts';
+import { Histogram } from './exposition.ts';
 
 export class RequestTimer {
   readonly durations = new Histogram();

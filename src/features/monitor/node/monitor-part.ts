@@ -27,17 +27,17 @@ import type { BackupWatch } from '../../backup/node/backup-watch.ts';
 import { Exposition, Histogram } from '../../../core/node/server/exposition.ts';
 import { writeGatewayMetrics } from '../../redis/node/gateway-health.ts';
 import type { GatewayWatch } from '../../redis/node/gateway-watch.ts';
-import type { Lockouts } from './lockouts.ts';
+import type { Lockouts } from '../../hosts/node/lockouts.ts';
 import { roundTripMsTo } from './peer-watch.ts';
-import type { QuorumWatch } from './quorum-watch.ts';
+import type { QuorumWatch } from '../../../core/node/server/quorum-watch.ts';
 import { whyNotReady } from './readiness.ts';
 import type { ReportedGateways } from '../../redis/node/reported-gateways.ts';
-import type { RequestMeter } from './request-meter.ts';
+import type { RequestMeter } from '../../../core/node/server/request-meter.ts';
 import type { SymptomWatch } from './symptom-watch.ts';
 import type { ZoneWatch } from './zone-watch.ts';
 import { writeStateChecksum } from './state-checksum.ts';
 import { expectsGateway } from '../../../core/store/kv/expectations.ts';
-import type { ExpectationWriter } from './expectation-writer.ts';
+import type { ExpectationWriter } from '../../redis/node/expectation-writer.ts';
 
 export interface MonitoredNode {
   readonly pid: number;

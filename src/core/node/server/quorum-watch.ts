@@ -1,8 +1,8 @@
 /** Times how long a node has been with or without a leader that has a quorum. */
 
-import type { Clock } from '../../../core/base/platform/ports/index.ts';
-import type { OmniPaxosStatus } from '../../../core/log/omnipaxos/omnipaxos.ts';
-import type { WithoutQuorum } from '../../../core/store/wire/node-status.ts';
+import type { Clock } from '../../base/platform/ports/index.ts';
+import type { OmniPaxosStatus } from '../../log/omnipaxos/omnipaxos.ts';
+import type { WithoutQuorum } from '../../store/wire/node-status.ts';
 
 const SAMPLE_INTERVAL_MS = 100;
 /** A shorter interruption is not reported, because an election is no fault. */

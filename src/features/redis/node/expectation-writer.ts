@@ -10,10 +10,10 @@ import {
   type Expectation,
 } from '../../../core/store/kv/expectations.ts';
 import type { KvStateMachine } from '../../../core/store/kv/index.ts';
-import { answerOf, RejectionError } from '../../redis/engine/batch/answers.ts';
-import { encodeBatch, ownUnit } from '../../redis/engine/batch/batch.ts';
-import { HIDDEN } from '../../redis/engine/batch/hidden-commands.ts';
-import { decodeResults } from '../../redis/engine/batch/results.ts';
+import { answerOf, RejectionError } from '../engine/batch/answers.ts';
+import { encodeBatch, ownUnit } from '../engine/batch/batch.ts';
+import { HIDDEN } from '../engine/batch/hidden-commands.ts';
+import { decodeResults } from '../engine/batch/results.ts';
 import type { OwnRequests } from '../../hosts/access/own-requests.ts';
 
 export interface ExpectationWriterOptions {
