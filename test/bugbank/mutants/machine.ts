@@ -15,8 +15,8 @@ import type * as SocketFileModule from '../../../src/core/base/platform/node/soc
 import type * as NodeStorage from '../../../src/core/node/server/node-storage.ts';
 import type * as SocketListener from '../../../src/core/transport/socket-listener.ts';
 import type * as UnixAddress from '../../../src/core/transport/unix-address.ts';
-import type * as FrameReaderModule from '../../../src/core/store/wire/frame-reader.ts';
-import type * as Frame from '../../../src/core/store/wire/frame.ts';
+import type * as FrameReaderModule from '../../../src/core/log/wire/frame-reader.ts';
+import type * as Frame from '../../../src/core/log/wire/frame.ts';
 import type { Mutant } from '../mutant.ts';
 
 async function inDirectory(use: (directory: string) => Promise<void>): Promise<void> {
@@ -86,17 +86,17 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     unseenBySimulator: 'the simulated network carries only what correct nodes send',
     edits: [
       {
-        file: 'src/core/store/wire/frame-reader.ts',
+        file: 'src/core/log/wire/frame-reader.ts',
         find: `if (length > this.#maxBodyBytes) {`,
         replace: `if (length < 0) {`,
       },
     ],
     async kill(load) {
       const { FrameReader } = await load<typeof FrameReaderModule>(
-        'src/core/store/wire/frame-reader.ts',
+        'src/core/log/wire/frame-reader.ts',
       );
       const { beginFrame, endFrame, FRAME_HEADER_BYTES, FRAME_KIND } = await load<typeof Frame>(
-        'src/core/store/wire/frame.ts',
+        'src/core/log/wire/frame.ts',
       );
       const writer = beginFrame(1_001);
       writer.fixedBytes(new Uint8Array(1_001));

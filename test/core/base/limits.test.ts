@@ -9,7 +9,7 @@ import * as limits from '../../../src/core/base/limits.ts';
 import { ENTRY_PREFIX_BYTES } from '../../../src/core/log/storage/format/batch-codec.ts';
 import { RECORD_HEADER_BYTES } from '../../../src/core/log/storage/format/record.ts';
 import { encodeCommand } from '../../../src/core/store/kv/operations/command-codec.ts';
-import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/store/wire/frame.ts';
+import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/log/wire/frame.ts';
 
 const ELECTION_TIMEOUT_MS = limits.TICK_MS * limits.DEFAULT_ELECTION_TICK_TIMEOUT;
 /** The overhead of a message or record in addition to its entries, including all headers. */

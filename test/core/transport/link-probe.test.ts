@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { LinkProbe, ProbeResponder } from '../../../src/core/transport/link-probe.ts';
-import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/store/wire/frame.ts';
+import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../src/core/log/wire/frame.ts';
 import { ManualScheduler } from '../../support/manual-scheduler.ts';
 
 const INTERVAL_MS = 300;

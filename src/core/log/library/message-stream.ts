@@ -23,7 +23,7 @@ import {
   FRAME_KIND,
   FrameReader,
 } from '../../store/wire/index.ts';
-import { beginFrame, endFrame } from '../../store/wire/frame.ts';
+import { beginFrame, endFrame } from '../wire/frame.ts';
 import { plainStopSigns, type StopSigns } from '../omnipaxos/model/stop-sign.ts';
 import { decodeControlMessage, encodeControlMessage } from './named/control-codec.ts';
 import { isControlMessage, type ClusterMessage } from './named/control-messages.ts';

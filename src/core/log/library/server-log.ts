@@ -8,7 +8,7 @@ import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import type { Logger } from '../../base/platform/ports/index.ts';
 import { formatBallot } from '../omnipaxos/model/ballot.ts';
 import type { ProtocolObserver } from '../omnipaxos/omnipaxos.ts';
-import { ProtocolLog } from '../../node/replica/protocol-log.ts';
+import { ProtocolLog } from '../omnipaxos/protocol-log.ts';
 
 interface LogSettings {
   readonly pid: number;

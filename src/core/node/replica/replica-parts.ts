@@ -23,7 +23,7 @@ import { OutcomeRecorder } from '../../../features/machine/replica/outcome-recor
 import { RecordedOutcomes } from './outcomes/recorded-outcomes.ts';
 import { UnfitLeader } from '../../../features/machine/replica/unfit-leader.ts';
 import type { Consensus } from './ports/consensus.ts';
-import { ProtocolLog } from './protocol-log.ts';
+import { ProtocolLog } from '../../log/omnipaxos/protocol-log.ts';
 import { FlushRecorder } from '../../../features/redis/replica/flush-recorder.ts';
 import { RedisService } from '../../../features/redis/replica/redis-service.ts';
 import type { ReplicaOptions } from './replica-options.ts';

@@ -31,7 +31,7 @@ import { Replica } from '../replica/replica.ts';
 import type { Refusal } from '../replica/requests/request.ts';
 import { DEFAULT_RETURN_TIMING } from '../replica/requests/return-wait.ts';
 import { TickDriver } from '../replica/tick-driver.ts';
-import { ClockFile } from '../../log/storage/directory/clock-file.ts';
+import { ClockFile } from '../replica/time/clock-file.ts';
 import type { PersistentStorage } from '../../log/storage/index.ts';
 import type { AccessGate } from '../../transport/access-gate.ts';
 import { connectionLimits, tlsHandshakeLimit } from '../../transport/connection-limits.ts';

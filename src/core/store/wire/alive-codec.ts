@@ -5,7 +5,7 @@
  */
 
 import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 
 const MAX_BODY_BYTES = 8;
 

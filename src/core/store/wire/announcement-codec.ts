@@ -10,7 +10,7 @@ import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 import { bool, record } from '../../base/codec/fields.ts';
 import { addressField } from '../kv/model/access.ts';
 import { MAX_HANDSHAKE_BYTES } from '../../base/limits.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 
 export interface Announcement {
   readonly address: string;

@@ -28,7 +28,7 @@ import {
 import { OmnikvError } from '../../base/errors.ts';
 import { MAX_CLIENT_FRAME_BYTES, MAX_REDIS_FRAME_BYTES } from '../../base/limits.ts';
 import type { ClientRequest, ClientRequestBody } from './client-messages.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.ts';
 import {
   isHandledBy,

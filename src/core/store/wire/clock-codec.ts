@@ -11,7 +11,7 @@
 
 import { bool, oneOf, optional, record, uint, type Field } from '../../base/codec/fields.ts';
 import type { Ballot } from '../../log/omnipaxos/model/ballot.ts';
-import { ballot } from './peer-codec.ts';
+import { ballot } from '../../log/wire/peer-codec.ts';
 
 /** A reading of the clock that the leader of `ballot` keeps. */
 export interface LeaderReading {

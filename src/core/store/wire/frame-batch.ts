@@ -14,7 +14,7 @@ import {
   FRAME_TRAILER_BYTES,
   frameBodyBytes,
   type FrameKind,
-} from './frame.ts';
+} from '../../log/wire/frame.ts';
 
 /** Both ends enforce this limit, which bounds the work that one frame can cause a server (R1). */
 export const MAX_ITEMS_PER_FRAME = 1_024;

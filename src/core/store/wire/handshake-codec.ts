@@ -25,7 +25,7 @@ import type { ByteWriter } from '../../base/codec/byte-writer.ts';
 import type { Decoded } from '../../base/codec/decoded.ts';
 import { decodeAll } from '../../base/codec/decoded.ts';
 import { oneOf, pid, record, u8, uint, uintUpTo, type Field } from '../../base/codec/fields.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.ts';
 import { LEVEL_9 } from '../kv/model/format-constants.ts';
 

@@ -26,11 +26,11 @@ export {
 export { commandStopSigns, decodeCommand, encodeCommand } from '../kv/operations/command-codec.ts';
 export type { Decoded } from '../../base/codec/decoded.ts';
 export { decodeAll } from '../../base/codec/decoded.ts';
-export type { FrameKind } from './frame.ts';
-export { FRAME_KIND } from './frame.ts';
+export type { FrameKind } from '../../log/wire/frame.ts';
+export { FRAME_KIND } from '../../log/wire/frame.ts';
 export { MAX_ITEMS_PER_FRAME } from './frame-batch.ts';
-export type { FrameResult } from './frame-reader.ts';
-export { FrameReader } from './frame-reader.ts';
+export type { FrameResult } from '../../log/wire/frame-reader.ts';
+export { FrameReader } from '../../log/wire/frame-reader.ts';
 export type {
   Acceptance,
   Hello,
@@ -54,7 +54,7 @@ export {
   SUMMARY_VERSION,
   peekPeerSender,
   WrittenEntries,
-} from './peer-codec.ts';
+} from '../../log/wire/peer-codec.ts';
 export type {
   ReceivedRelay,
   ReceivedSideMessage,

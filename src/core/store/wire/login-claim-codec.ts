@@ -7,7 +7,7 @@
 
 import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 import { MAX_CLAIMED_LOGIN_BYTES, MAX_HANDSHAKE_BYTES } from '../../base/limits.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 
 /** A longer name is cut off between two characters, so that it never costs the connection. */
 export function encodeLoginClaim(login: string): Uint8Array {

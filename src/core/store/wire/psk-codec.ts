@@ -12,7 +12,7 @@ import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.ts';
 import { isErrorId, OmnikvError } from '../../base/errors.ts';
 import { MAX_PSK_FRAME_BYTES } from '../../base/limits.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 
 const REPLY = { payload: 0, error: 1 } as const;
 const MAX_SUGGESTIONS = 8;

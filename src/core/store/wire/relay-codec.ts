@@ -36,7 +36,7 @@ import { clockMessageField, type ClockMessage } from './clock-codec.ts';
 import { DecodeFailure } from '../../base/codec/decode-failure.ts';
 import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 import { oneOf } from '../../base/codec/fields.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 import { REQUESTS } from './requests.ts';
 import { readReply, writeReply } from './server-reply-codec.ts';
 

@@ -48,7 +48,7 @@ import {
   type Field,
   type Fields,
 } from '../../base/codec/fields.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 import { FrameBatch, MAX_ITEMS_PER_FRAME } from './frame-batch.ts';
 import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.ts';
 import { readCommandReply, ticketState, writeCommandReply } from '../kv/operations/reply-codec.ts';

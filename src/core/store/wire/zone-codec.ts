@@ -9,7 +9,7 @@ import { DecodeFailure } from '../../base/codec/decode-failure.ts';
 import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
 import { MAX_HANDSHAKE_BYTES, MAX_ZONE_LENGTH } from '../../base/limits.ts';
 import { isZoneName } from '../../base/zones.ts';
-import { beginFrame, endFrame, FRAME_KIND } from './frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
 
 export interface ZoneNotice {
   readonly zone: string | undefined;

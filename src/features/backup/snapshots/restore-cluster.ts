@@ -23,7 +23,7 @@ import { silentLogger } from '../../../core/base/platform/node/file-logger.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { nodeRandom } from '../../../core/base/platform/node/node-random.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
-import { ClockFile } from '../../../core/log/storage/directory/clock-file.ts';
+import { ClockFile } from '../../../core/node/replica/time/clock-file.ts';
 import { bytesCodec, PersistentStorage } from '../../../core/log/storage/index.ts';
 import {
   checkKeptAuthority,

@@ -34,7 +34,7 @@ import {
   PersistentStorage,
 } from '../../../core/log/storage/index.ts';
 import type { FileRepair } from '../../../core/log/storage/repair/file-repair.ts';
-import { ClockFile } from '../../../core/log/storage/directory/clock-file.ts';
+import { ClockFile } from '../../../core/node/replica/time/clock-file.ts';
 import {
   commandStopSigns,
   ENTRY_COMPARISON,

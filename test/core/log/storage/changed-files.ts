@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { setImmediate as yieldLoop } from 'node:timers/promises';
 import { crc32 } from '../../../../src/core/base/codec/checksum.ts';
 import type { FileHandle, FileStatus } from '../../../../src/core/base/platform/ports/index.ts';
-import { ClockFile } from '../../../../src/core/log/storage/directory/clock-file.ts';
+import { ClockFile } from '../../../../src/core/node/replica/time/clock-file.ts';
 import { Prng } from '../../../../src/lab/simulator/base/prng.ts';
 import { changeAt, readKeptEntries } from '../../../support/kept-run.ts';
 import { MemoryFileSystem } from '../../../support/memory-file-system.ts';

@@ -5,7 +5,7 @@ import { silentLogger } from '../../../../src/core/base/platform/node/file-logge
 import type { HostTime } from '../../../../src/core/base/platform/ports/index.ts';
 import type { ReplicaOptions } from '../../../../src/core/node/replica/replica-options.ts';
 import type { SnapshotDistances } from '../../../../src/core/node/replica/snapshot/snapshotter.ts';
-import type { ClockAnchor } from '../../../../src/core/log/storage/directory/clock-file.ts';
+import type { ClockAnchor } from '../../../../src/core/node/replica/time/clock-file.ts';
 import type {
   ClientRequestBody,
   ServerReplyBody,

@@ -28,7 +28,7 @@ import { itemsOfEntry } from '../../../../src/core/store/kv/redis/stream/entry.t
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { scrypt } from '../../../../src/core/base/platform/node/scrypt.ts';
-import { ClockFile } from '../../../../src/core/log/storage/directory/clock-file.ts';
+import { ClockFile } from '../../../../src/core/node/replica/time/clock-file.ts';
 import { encodeEffects } from '../../../core/store/kv/redis/redis-state.ts';
 import { ROOT } from '../../../style/sources.ts';
 import { CLUSTER_ID } from '../../../support/state-files.ts';

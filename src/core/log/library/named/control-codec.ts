@@ -19,7 +19,7 @@ import {
 } from '../../../base/codec/fields.ts';
 import { MAX_CLUSTER_NAME_BYTES, MAX_PEER_FRAME_BYTES, MAX_PID } from '../../../base/limits.ts';
 import type { Configuration } from '../../../base/membership.ts';
-import { beginFrame, endFrame, FRAME_KIND } from '../../../store/wire/frame.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../wire/frame.ts';
 import {
   CHUNK_BYTES,
   type ControlBody,

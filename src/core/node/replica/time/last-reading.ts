@@ -14,7 +14,7 @@ import { ballotsEqual, compareBallots, maxBallot } from '../../../log/omnipaxos/
 import type { Ballot } from '../../../log/omnipaxos/model/ballot.ts';
 import type { Storage } from '../../../log/omnipaxos/model/storage-port.ts';
 import type { Clock, HostTime } from '../../../base/platform/ports/index.ts';
-import type { ClockAnchor, AnchorStore } from '../../../log/storage/directory/clock-file.ts';
+import type { ClockAnchor, AnchorStore } from './clock-file.ts';
 import type { AgedReading, Cover, LeaderReading } from '../../../store/wire/clock-codec.ts';
 import type { Consensus } from '../ports/consensus.ts';
 

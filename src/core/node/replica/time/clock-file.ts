@@ -23,7 +23,7 @@ import type {
 } from '../../../base/platform/ports/index.ts';
 import { coverField, leaderReadingField } from '../../../store/wire/clock-codec.ts';
 import type { Cover, LeaderReading } from '../../../store/wire/clock-codec.ts';
-import { CLOCK_FILE } from './data-directory.ts';
+import { CLOCK_FILE } from '../../../log/storage/directory/data-directory.ts';
 
 /** A reading of the leader's clock, and the time on this host when it arrived. */
 export interface ClockAnchor {

@@ -1,9 +1,9 @@
 /** Writes protocol events to the node's diagnostic log. */
 
-import { formatBallot } from '../../log/omnipaxos/model/ballot.ts';
-import type { ProtocolEvent } from '../../log/omnipaxos/omnipaxos.ts';
+import { formatBallot } from './model/ballot.ts';
+import type { ProtocolEvent } from './omnipaxos.ts';
 import type { Logger } from '../../base/platform/ports/index.ts';
-import type { ReplicaPorts } from './ports/replica-ports.ts';
+import type { ReplicaPorts } from '../../node/replica/ports/replica-ports.ts';
 
 type BallotEvent = Extract<ProtocolEvent, { readonly ballot: unknown }>;
 

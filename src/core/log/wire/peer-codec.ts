@@ -19,14 +19,9 @@
  */
 
 import { MAX_PEER_FRAME_BYTES, MAX_RECORD_BYTES } from '../../base/limits.ts';
-import type { Ballot, Pid } from '../../log/omnipaxos/model/ballot.ts';
-import type {
-  LogSlice,
-  LogSummary,
-  Message,
-  MessageBody,
-} from '../../log/omnipaxos/model/messages.ts';
-import type { EntryComparison } from '../../log/omnipaxos/model/options.ts';
+import type { Ballot, Pid } from '../omnipaxos/model/ballot.ts';
+import type { LogSlice, LogSummary, Message, MessageBody } from '../omnipaxos/model/messages.ts';
+import type { EntryComparison } from '../omnipaxos/model/options.ts';
 import { hasEqualBytes } from '../../base/bytes.ts';
 import type { ByteReader } from '../../base/codec/byte-reader.ts';
 import type { ByteWriter } from '../../base/codec/byte-writer.ts';

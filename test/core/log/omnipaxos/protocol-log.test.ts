@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 
 import { ZERO_BALLOT } from '../../../../src/core/log/omnipaxos/model/ballot.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
-import { ProtocolLog } from '../../../../src/core/node/replica/protocol-log.ts';
+import { ProtocolLog } from '../../../../src/core/log/omnipaxos/protocol-log.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
 
 it('a node that catches up logs its transfers once a second, and omits no other event', () => {

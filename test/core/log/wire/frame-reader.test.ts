@@ -7,9 +7,9 @@ import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 
 import { encodePeerMessage, FrameReader } from '../../../../src/core/store/wire/index.ts';
-import { peerMessage } from './arbitraries.ts';
-import type { ForgedHeader } from './frames.ts';
-import { bodyOf, cut, forge, join, readAll } from './frames.ts';
+import { peerMessage } from '../../store/wire/arbitraries.ts';
+import type { ForgedHeader } from '../../store/wire/frames.ts';
+import { bodyOf, cut, forge, join, readAll } from '../../store/wire/frames.ts';
 
 const LIMIT = 1 << 20;
 

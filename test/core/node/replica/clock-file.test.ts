@@ -1,10 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
-import {
-  ClockFile,
-  type ClockAnchor,
-} from '../../../../src/core/log/storage/directory/clock-file.ts';
+import { ClockFile, type ClockAnchor } from '../../../../src/core/node/replica/time/clock-file.ts';
 import { MemoryFileSystem } from '../../../support/memory-file-system.ts';
 
 const anchorAt = (logMs: number): ClockAnchor => ({
