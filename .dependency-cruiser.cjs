@@ -35,7 +35,7 @@ const FOLDERS = {
 
 /** These modules compute the same on every node and in the simulator, so they import no I/O. */
 const PURE = [
-  'core/log/omnipaxos',
+  'core/log/(omnipaxos|wire)',
   'core/store',
   'core/node/replica',
   'features/redis/(engine|lua|rdb)',

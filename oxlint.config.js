@@ -10,7 +10,7 @@ const bannedSyntax = (...bans) => ({ 'eslint-js/no-restricted-syntax': ['error',
 
 const promiseFreeModules = [
   'src/core/base/codec/**/*.ts',
-  'src/core/log/omnipaxos/**/*.ts',
+  'src/core/log/{omnipaxos,wire}/**/*.ts',
   'src/core/store/**/*.ts',
   'src/lab/{simulator,checker}/**/*.ts',
 ];

@@ -18,7 +18,6 @@ export type {
   BackupReport,
   CommandNode,
   MemberStatus,
-  NodeLogger,
   NodeStatus,
   AppliedCommand,
   AppliedOptions,
@@ -29,6 +28,7 @@ export type {
   ReplicateOptions,
   Truthy,
 } from './features/machine/embedded/replicated-node.ts';
+export type { NodeLogger } from './core/log/library/server-log.ts';
 export type { CallOptions } from './core/client/options.ts';
 export {
   defineCommandMachine,

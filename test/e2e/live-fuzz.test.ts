@@ -12,7 +12,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import { Prng } from '../../src/lab/simulator/base/prng.ts';
-import { encodeHello, FRAME_KIND, PROTOCOL_VERSIONS } from '../../src/core/store/wire/index.ts';
+import { encodeHello, PROTOCOL_VERSIONS } from '../../src/core/store/wire/index.ts';
+import { FRAME_KIND } from '../../src/core/log/wire/frame.ts';
 import { decodeClientRequests } from '../../src/core/store/wire/client-request-codec.ts';
 import { ByteEditor } from '../fuzz/byte-editor.ts';
 import { createCorpus, type Sample } from '../fuzz/corpus.ts';

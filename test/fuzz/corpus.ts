@@ -18,18 +18,17 @@ import {
   decodeCommand,
   decodeHello,
   decodeHelloReply,
-  decodePeerMessage,
   decodeRelay,
   decodeServerReply,
   encodeClientRequest,
   encodeCommand,
   encodeHello,
   encodeHelloReply,
-  encodePeerMessage,
   encodeRelay,
   encodeServerReply,
-  FRAME_KIND,
 } from '../../src/core/store/wire/index.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../src/core/log/wire/peer-codec.ts';
+import { FRAME_KIND } from '../../src/core/log/wire/frame.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,

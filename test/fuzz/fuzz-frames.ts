@@ -7,8 +7,10 @@
  */
 
 import { Prng } from '../../src/lab/simulator/base/prng.ts';
-import type { Decoded, FrameResult } from '../../src/core/store/wire/index.ts';
-import { FRAME_KIND, FrameReader, peekPeerSender } from '../../src/core/store/wire/index.ts';
+import type { Decoded } from '../../src/core/store/wire/index.ts';
+import { type FrameResult, FrameReader } from '../../src/core/log/wire/frame-reader.ts';
+import { peekPeerSender } from '../../src/core/log/wire/peer-codec.ts';
+import { FRAME_KIND } from '../../src/core/log/wire/frame.ts';
 import { ByteEditor } from './byte-editor.ts';
 import { createCorpus, type Codec, type Sample } from './corpus.ts';
 import { damageFrame, seal } from './frame-damage.ts';

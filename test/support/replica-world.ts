@@ -19,14 +19,13 @@ import type {
 import { isReplicaRequest } from '../../src/core/store/wire/client-request-codec.ts';
 import {
   commandStopSigns,
-  decodePeerMessage,
   decodeRelay,
-  encodePeerMessage,
   encodeRelay,
-  FrameReader,
   isRelayFrameKind,
   type SideMessage,
 } from '../../src/core/store/wire/index.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../src/core/log/wire/peer-codec.ts';
+import { FrameReader } from '../../src/core/log/wire/frame-reader.ts';
 import { DEFAULT_DISTANCES } from '../../src/core/node/replica/snapshot/snapshotter.ts';
 import { ManualDisk } from './manual-disk.ts';
 import { ManualScheduler } from './manual-scheduler.ts';

@@ -21,7 +21,8 @@ import {
 } from '../base/limits.ts';
 import type { Clock, Scheduler } from '../base/platform/ports/index.ts';
 import type { ReceivedRequest, ServerReply } from '../store/wire/index.ts';
-import { decodeClientRequests, FRAME_KIND, serverReplyBatch } from '../store/wire/index.ts';
+import { decodeClientRequests, serverReplyBatch } from '../store/wire/index.ts';
+import { FRAME_KIND } from '../log/wire/frame.ts';
 import type { FrameSocket } from './frame-socket.ts';
 import { RECEIPT_MS, Receipts } from './receipts.ts';
 import { StallTimer } from './stall-timer.ts';

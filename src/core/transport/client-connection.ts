@@ -16,12 +16,8 @@ import type { Pid } from '../log/omnipaxos/model/ballot.ts';
 import type { Scheduler } from '../base/platform/ports/index.ts';
 import type { Acceptance, ClientRequest, RejectionReason } from '../store/wire/index.ts';
 import type { ConnectionHandlers } from '../store/wire/connection-handlers.ts';
-import {
-  clientRequestBatch,
-  decodeServerReplies,
-  FRAME_KIND,
-  PROTOCOL_VERSIONS,
-} from '../store/wire/index.ts';
+import { clientRequestBatch, decodeServerReplies, PROTOCOL_VERSIONS } from '../store/wire/index.ts';
+import { FRAME_KIND } from '../log/wire/frame.ts';
 import { encodeLoginClaim } from '../store/wire/login-claim-codec.ts';
 import { OtherClusterError } from '../store/wire/other-cluster-error.ts';
 import { isRedisRequest } from '../store/wire/requests.ts';

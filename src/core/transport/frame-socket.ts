@@ -15,8 +15,8 @@ import type { Socket } from 'node:net';
 import { CLOSE_TIMEOUT_MS } from '../base/limits.ts';
 import { noteTraffic } from '../base/platform/memory/dead-buffers.ts';
 import type { Scheduler, Timer } from '../base/platform/ports/index.ts';
-import type { FrameKind } from '../store/wire/index.ts';
-import { FrameReader } from '../store/wire/index.ts';
+import type { FrameKind } from '../log/wire/frame.ts';
+import { FrameReader } from '../log/wire/frame-reader.ts';
 import type { CloseReason } from './close-reason.ts';
 
 /**

@@ -30,12 +30,8 @@ import type { Membership } from '../base/membership.ts';
 import type { Pid } from '../log/omnipaxos/model/ballot.ts';
 import type { Clock, Logger, Scheduler, SocketFiles } from '../base/platform/ports/index.ts';
 import type { Hello, Rejection } from '../store/wire/index.ts';
-import {
-  decodeHello,
-  encodeHelloReply,
-  FRAME_KIND,
-  PROTOCOL_VERSIONS,
-} from '../store/wire/index.ts';
+import { decodeHello, encodeHelloReply, PROTOCOL_VERSIONS } from '../store/wire/index.ts';
+import { FRAME_KIND } from '../log/wire/frame.ts';
 import { rejectionOf, type AccessGate } from './access-gate.ts';
 import { AcceptedClient, type ClientHandshake } from './accepted-client.ts';
 import type { CloseReason } from './close-reason.ts';

@@ -68,12 +68,8 @@ import type { Prng } from './base/prng.ts';
 import type { Workload } from './base/workload.ts';
 import { RecordedHistory } from './recorded-history.ts';
 import { copiesOf, SimulatedNode, type NodeState } from './node/simulated-node.ts';
-import {
-  encodePeerMessage,
-  encodeRelay,
-  type ClientRequest,
-  type SideMessage,
-} from '../../core/store/wire/index.ts';
+import { encodeRelay, type ClientRequest, type SideMessage } from '../../core/store/wire/index.ts';
+import { encodePeerMessage } from '../../core/log/wire/peer-codec.ts';
 import { decodeChunk } from '../../core/store/wire/snapshot-codec.ts';
 import type { Reconfiguration } from '../../core/store/wire/client-messages.ts';
 

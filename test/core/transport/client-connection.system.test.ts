@@ -12,11 +12,8 @@ import { nodeScheduler } from '../../../src/core/base/platform/node/node-schedul
 import { ClientConnection } from '../../../src/core/transport/client-connection.ts';
 import type { NodeHello } from '../../../src/core/store/wire/connection-handlers.ts';
 import type { ServerReply } from '../../../src/core/store/wire/index.ts';
-import {
-  encodeHelloReply,
-  FRAME_KIND,
-  PROTOCOL_VERSIONS,
-} from '../../../src/core/store/wire/index.ts';
+import { encodeHelloReply, PROTOCOL_VERSIONS } from '../../../src/core/store/wire/index.ts';
+import { FRAME_KIND } from '../../../src/core/log/wire/frame.ts';
 import { forge } from '../store/wire/frames.ts';
 import { until } from '../../support/until.ts';
 import { CLUSTER, OTHER_CLUSTER, World } from './fixtures.ts';

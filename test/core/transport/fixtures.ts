@@ -22,7 +22,8 @@ import {
 import { PeerLinks } from '../../../src/core/transport/peer-links.ts';
 import { SocketServer } from '../../../src/core/transport/socket-server.ts';
 import type { Hello } from '../../../src/core/store/wire/index.ts';
-import { encodePeerMessage, PROTOCOL_VERSIONS } from '../../../src/core/store/wire/index.ts';
+import { PROTOCOL_VERSIONS } from '../../../src/core/store/wire/index.ts';
+import { encodePeerMessage } from '../../../src/core/log/wire/peer-codec.ts';
 import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.ts';
 import type { Credentials } from '../../../src/core/base/identity.ts';
 import type { AccessGate } from '../../../src/core/transport/access-gate.ts';

@@ -11,12 +11,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { membershipOf } from '../../../src/core/base/membership.ts';
 import { nodeScheduler } from '../../../src/core/base/platform/node/node-scheduler.ts';
 import type { Scheduler } from '../../../src/core/base/platform/ports/index.ts';
-import {
-  decodePeerMessage,
-  encodeHello,
-  encodeHelloReply,
-  peekPeerSender,
-} from '../../../src/core/store/wire/index.ts';
+import { encodeHello, encodeHelloReply } from '../../../src/core/store/wire/index.ts';
+import { decodePeerMessage, peekPeerSender } from '../../../src/core/log/wire/peer-codec.ts';
 import { forge, join, valueOf } from '../store/wire/frames.ts';
 import { until, untilListening } from '../../support/until.ts';
 import type { TestNode } from './fixtures.ts';

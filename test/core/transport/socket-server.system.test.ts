@@ -22,10 +22,10 @@ import {
   decodeServerReplies,
   encodeClientRequest,
   encodeHello,
-  FRAME_KIND,
-  FrameReader,
   PROTOCOL_VERSIONS,
 } from '../../../src/core/store/wire/index.ts';
+import { FrameReader } from '../../../src/core/log/wire/frame-reader.ts';
+import { FRAME_KIND } from '../../../src/core/log/wire/frame.ts';
 import type { HelloReply } from '../../../src/core/store/wire/index.ts';
 import { forge, join, readAll, valueOf } from '../store/wire/frames.ts';
 import { mutate, noise, prng } from '../store/wire/mutation.ts';

@@ -9,7 +9,7 @@ import type { NetworkEvent } from '../../../src/lab/simulator/network/simulated-
 import { SimulatedNetwork } from '../../../src/lab/simulator/network/simulated-network.ts';
 import type { NetworkPlan } from '../../../src/lab/simulator/base/plan.ts';
 import { Prng } from '../../../src/lab/simulator/base/prng.ts';
-import { FrameReader } from '../../../src/core/store/wire/index.ts';
+import { FrameReader } from '../../../src/core/log/wire/frame-reader.ts';
 import { forge } from '../../core/store/wire/frames.ts';
 
 const CALM: NetworkPlan = {

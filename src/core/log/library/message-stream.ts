@@ -2,7 +2,7 @@
  * Serialises protocol messages for programs that provide their own network.
  *
  * The format is the one that omnikv's own nodes use: a sequence of length-prefixed, checksummed
- * frames (wire/FORMATS.md). The program's codec encodes the entries.
+ * frames (store/wire/FORMATS.md). The program's codec encodes the entries.
  *
  * An empty frame announces that the next message holds a stop sign from `withStopSigns`. A reader
  * without that wrapper then throws, where a lenient codec would have returned an ordinary entry (Z15).
@@ -17,13 +17,9 @@ import { MAX_PEER_FRAME_BYTES } from '../../base/limits.ts';
 import type { Message, MessageBody } from '../omnipaxos/model/messages.ts';
 import { copyBytes } from '../storage/format/copy-value.ts';
 import type { EntryCodec } from '../storage/index.ts';
-import {
-  decodePeerMessage,
-  encodePeerMessage,
-  FRAME_KIND,
-  FrameReader,
-} from '../../store/wire/index.ts';
-import { beginFrame, endFrame } from '../wire/frame.ts';
+import { decodePeerMessage, encodePeerMessage } from '../wire/peer-codec.ts';
+import { FrameReader } from '../wire/frame-reader.ts';
+import { FRAME_KIND, beginFrame, endFrame } from '../wire/frame.ts';
 import { plainStopSigns, type StopSigns } from '../omnipaxos/model/stop-sign.ts';
 import { decodeControlMessage, encodeControlMessage } from './named/control-codec.ts';
 import { isControlMessage, type ClusterMessage } from './named/control-messages.ts';

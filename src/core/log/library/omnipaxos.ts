@@ -42,7 +42,13 @@ import {
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import { copyValue } from '../storage/format/copy-value.ts';
 import { PersistentStorage } from '../storage/persistent-storage.ts';
-import type { NodeLogger } from '../../../features/machine/embedded/replicated-node.ts';
+import {
+  type NodeLogger,
+  loggingObserver,
+  openServerLog,
+  printWarning,
+  warningOnce,
+} from './server-log.ts';
 import {
   checkAwaited,
   checkBuildOptions,
@@ -81,7 +87,6 @@ import type { ServerContext } from './named/server-context.ts';
 import { PeerFilter } from './peer-filter.ts';
 import { copyOptions, entryCopier, messageCopying } from './protocol-options.ts';
 import { LossAdvice, Rescue, survivorsOf, type RescueOptions } from './rescue.ts';
-import { loggingObserver, openServerLog, printWarning, warningOnce } from './server-log.ts';
 import { STOP_SIGNS_OF_SENDER } from './stop-sign-codec.ts';
 import { checkOwner, takeOver } from './storage-owner.ts';
 import {

@@ -10,6 +10,16 @@ import { formatBallot } from '../omnipaxos/model/ballot.ts';
 import type { ProtocolObserver } from '../omnipaxos/omnipaxos.ts';
 import { ProtocolLog } from '../omnipaxos/protocol-log.ts';
 
+/** Receives a node's events, such as elections and lost connections. `console` is one. */
+export interface NodeLogger {
+  /** Receives ordinary events. */
+  info(event: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** Receives events that may need attention. */
+  warn(event: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** Receives failures. */
+  error(event: string, fields?: Readonly<Record<string, unknown>>): void;
+}
+
 interface LogSettings {
   readonly pid: number;
   readonly logger?: Logger | undefined;

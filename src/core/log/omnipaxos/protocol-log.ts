@@ -1,9 +1,8 @@
-/** Writes protocol events to the node's diagnostic log. */
+/** Writes protocol events to a server's diagnostic log. */
 
 import { formatBallot } from './model/ballot.ts';
 import type { ProtocolEvent } from './omnipaxos.ts';
-import type { Logger } from '../../base/platform/ports/index.ts';
-import type { ReplicaPorts } from '../../node/replica/ports/replica-ports.ts';
+import type { Clock, Logger } from '../../base/platform/ports/index.ts';
 
 type BallotEvent = Extract<ProtocolEvent, { readonly ballot: unknown }>;
 
@@ -24,11 +23,16 @@ const EVENT_NAMES: Readonly<Record<BallotEvent['kind'], string>> = {
  */
 const TRANSFER_LINE_MS = 1_000;
 
+interface LogPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
 export class ProtocolLog {
-  readonly #ports: Pick<ReplicaPorts, 'clock' | 'logger'>;
+  readonly #ports: LogPorts;
   #nextTransferAtMs = 0;
 
-  constructor(ports: Pick<ReplicaPorts, 'clock' | 'logger'>) {
+  constructor(ports: LogPorts) {
     this.#ports = ports;
   }
 

@@ -39,7 +39,8 @@ import { PeerLinks, type PeerLinksHandlers } from '../../transport/peer-links.ts
 import { SocketServer, type Guests, type OnOutdatedClient } from '../../transport/socket-server.ts';
 import type { Reconfiguration } from '../../store/wire/client-messages.ts';
 import { versionOfLevel } from '../../store/wire/handshake-codec.ts';
-import { commandStopSigns, ENTRY_COMPARISON } from '../../store/wire/index.ts';
+import { commandStopSigns } from '../../store/wire/index.ts';
+import { ENTRY_COMPARISON } from '../../log/wire/peer-codec.ts';
 import { abandon } from './abandonment.ts';
 import { MemberAudit } from './member-audit.ts';
 import { ClientService, type ClientServiceOptions } from './client-service.ts';

@@ -10,17 +10,19 @@ import { MAX_PEER_SEND_BUFFER_BYTES, SNAPSHOT_CHUNK_BYTES } from '../../base/lim
 import type { Replica } from '../replica/replica.ts';
 import type { PeerLinks } from '../../transport/peer-links.ts';
 import {
-  decodePeerMessage,
   decodeRelay,
-  encodePeerMessage,
   encodeRelay,
   PROTOCOL_VERSIONS,
-  SUMMARY_VERSION,
-  WrittenEntries,
   type RelayFrameKind,
   type RelayMessage,
   type SideMessage,
 } from '../../store/wire/index.ts';
+import {
+  decodePeerMessage,
+  encodePeerMessage,
+  SUMMARY_VERSION,
+  WrittenEntries,
+} from '../../log/wire/peer-codec.ts';
 import { versionOfRequest } from '../../store/wire/requests.ts';
 
 type Links = Pick<

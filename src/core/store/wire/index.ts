@@ -26,11 +26,7 @@ export {
 export { commandStopSigns, decodeCommand, encodeCommand } from '../kv/operations/command-codec.ts';
 export type { Decoded } from '../../base/codec/decoded.ts';
 export { decodeAll } from '../../base/codec/decoded.ts';
-export type { FrameKind } from '../../log/wire/frame.ts';
-export { FRAME_KIND } from '../../log/wire/frame.ts';
 export { MAX_ITEMS_PER_FRAME } from './frame-batch.ts';
-export type { FrameResult } from '../../log/wire/frame-reader.ts';
-export { FrameReader } from '../../log/wire/frame-reader.ts';
 export type {
   Acceptance,
   Hello,
@@ -47,14 +43,6 @@ export {
 } from './handshake-codec.ts';
 export type { LinkFault } from './link-fault.ts';
 export type { RecoveredStatus } from './node-status.ts';
-export {
-  decodePeerMessage,
-  encodePeerMessage,
-  ENTRY_COMPARISON,
-  SUMMARY_VERSION,
-  peekPeerSender,
-  WrittenEntries,
-} from '../../log/wire/peer-codec.ts';
 export type {
   ReceivedRelay,
   ReceivedSideMessage,

@@ -9,7 +9,7 @@ import type { TcpEndpoint } from '../../../core/base/endpoint.ts';
 import type { OmnikvError } from '../../../core/base/errors.ts';
 import type { CertifiedIdentity, Credentials, NodeIdentity } from '../../../core/base/identity.ts';
 import { MAX_PSK_FRAME_BYTES } from '../../../core/base/limits.ts';
-import { FRAME_KIND } from '../../../core/store/wire/index.ts';
+import { FRAME_KIND } from '../../../core/log/wire/frame.ts';
 import { decodePskReply, encodePskRequest } from '../../../core/store/wire/psk-codec.ts';
 import type { Scheduler } from '../../../core/base/platform/ports/index.ts';
 import { FrameSocket } from '../../../core/transport/frame-socket.ts';

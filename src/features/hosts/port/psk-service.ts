@@ -9,7 +9,7 @@ import type { Socket } from 'node:net';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_PSK_FRAME_BYTES } from '../../../core/base/limits.ts';
 import type { Logger, Scheduler } from '../../../core/base/platform/ports/index.ts';
-import { FRAME_KIND } from '../../../core/store/wire/index.ts';
+import { FRAME_KIND } from '../../../core/log/wire/frame.ts';
 import { encodePskReply } from '../../../core/store/wire/psk-codec.ts';
 import { FrameSocket } from '../../../core/transport/frame-socket.ts';
 import { remoteHostOf } from '../../../core/transport/remote-host.ts';

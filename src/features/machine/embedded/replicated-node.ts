@@ -2,17 +2,8 @@
 
 import type { CallOptions } from '../../../core/client/options.ts';
 import type { OmnikvError } from '../../../core/base/errors.ts';
+import type { NodeLogger } from '../../../core/log/library/server-log.ts';
 import type { CommandOf, ResultOf } from '../state/command-machine.ts';
-
-/** Receives a node's events, such as elections and lost connections. `console` is one. */
-export interface NodeLogger {
-  /** Receives ordinary events. */
-  info(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** Receives events that may need attention. */
-  warn(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** Receives failures. */
-  error(event: string, fields?: Readonly<Record<string, unknown>>): void;
-}
 
 /** The options of `replicate`. */
 export interface ReplicateOptions {

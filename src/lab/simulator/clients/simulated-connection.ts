@@ -23,13 +23,13 @@ import {
   decodeServerReply,
   encodeClientRequest,
   encodeServerReply,
-  FrameReader,
   type ClientRequest,
   type Decoded,
   type ReceivedRequest,
   type ServerReply,
   type ServerReplyBody,
 } from '../../../core/store/wire/index.ts';
+import { FrameReader } from '../../../core/log/wire/frame-reader.ts';
 import type { EventQueue } from '../base/event-queue.ts';
 import type { Life } from '../base/life.ts';
 import type { Bottleneck } from '../network/host-link.ts';

@@ -6,7 +6,7 @@ import type { SnapshotInfo } from '../../../core/log/omnipaxos/model/messages.ts
 import type { StorageBatch } from '../../../core/log/omnipaxos/model/storage-port.ts';
 import { storedStateOf } from '../../../core/log/omnipaxos/model/storage-port.ts';
 import { OmniPaxos } from '../../../core/log/omnipaxos/omnipaxos.ts';
-import { ENTRY_COMPARISON } from '../../../core/store/wire/index.ts';
+import { ENTRY_COMPARISON } from '../../../core/log/wire/peer-codec.ts';
 
 export const ELECTION_TICKS = 6;
 

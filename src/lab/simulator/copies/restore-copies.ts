@@ -8,7 +8,7 @@
 import { errorIdOf, reasonOf } from '../../../core/base/errors.ts';
 import type { Pid } from '../../../core/log/omnipaxos/model/ballot.ts';
 import type { MessageBody } from '../../../core/log/omnipaxos/model/messages.ts';
-import { encodePeerMessage } from '../../../core/store/wire/index.ts';
+import { encodePeerMessage } from '../../../core/log/wire/peer-codec.ts';
 import type { Mark } from '../base/marks.ts';
 import type { Prng } from '../base/prng.ts';
 import { InvariantViolation } from '../invariants/invariant-violation.ts';

@@ -8,14 +8,13 @@
 import { MAX_PEER_FRAME_BYTES } from '../../../core/base/limits.ts';
 import type { Message } from '../../../core/log/omnipaxos/model/messages.ts';
 import {
-  decodePeerMessage,
   decodeRelay,
-  FRAME_KIND,
-  FrameReader,
   isRelayFrameKind,
-  type FrameKind,
   type ReceivedSideMessage,
 } from '../../../core/store/wire/index.ts';
+import { decodePeerMessage } from '../../../core/log/wire/peer-codec.ts';
+import { FrameReader } from '../../../core/log/wire/frame-reader.ts';
+import { FRAME_KIND, type FrameKind } from '../../../core/log/wire/frame.ts';
 
 export type FromPeer =
   | { readonly kind: 'message'; readonly message: Message<Uint8Array> }

@@ -35,11 +35,8 @@ import {
 } from '../../../core/log/storage/index.ts';
 import type { FileRepair } from '../../../core/log/storage/repair/file-repair.ts';
 import { ClockFile } from '../../../core/node/replica/time/clock-file.ts';
-import {
-  commandStopSigns,
-  ENTRY_COMPARISON,
-  type SideMessage,
-} from '../../../core/store/wire/index.ts';
+import { commandStopSigns, type SideMessage } from '../../../core/store/wire/index.ts';
+import { ENTRY_COMPARISON } from '../../../core/log/wire/peer-codec.ts';
 import type { CrashSummary } from '../disk/crash.ts';
 import { SimulatedDisk } from '../disk/simulated-disk.ts';
 import type { DiskEvent } from '../disk/faults.ts';

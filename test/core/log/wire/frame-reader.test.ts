@@ -6,7 +6,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 
-import { encodePeerMessage, FrameReader } from '../../../../src/core/store/wire/index.ts';
+import { encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
+import { FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
 import { peerMessage } from '../../store/wire/arbitraries.ts';
 import type { ForgedHeader } from '../../store/wire/frames.ts';
 import { bodyOf, cut, forge, join, readAll } from '../../store/wire/frames.ts';

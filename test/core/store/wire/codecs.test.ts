@@ -13,16 +13,18 @@ import {
   decodeCommand,
   decodeHello,
   decodeHelloReply,
-  decodePeerMessage,
   decodeServerReply,
   encodeClientRequest,
   encodeCommand,
   encodeHello,
   encodeHelloReply,
-  encodePeerMessage,
   encodeServerReply,
-  WrittenEntries,
 } from '../../../../src/core/store/wire/index.ts';
+import {
+  decodePeerMessage,
+  encodePeerMessage,
+  WrittenEntries,
+} from '../../../../src/core/log/wire/peer-codec.ts';
 import type { Decoded } from '../../../../src/core/store/wire/index.ts';
 import * as arbitrary from './arbitraries.ts';
 import { bodyOf, valueOf } from './frames.ts';

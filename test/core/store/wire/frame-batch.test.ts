@@ -11,11 +11,11 @@ import {
   clientRequestBatch,
   decodeClientRequests,
   encodeClientRequest,
-  FRAME_KIND,
-  FrameReader,
   MAX_ITEMS_PER_FRAME,
   type ClientRequest,
 } from '../../../../src/core/store/wire/index.ts';
+import { FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
+import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import { clientRequest } from './arbitraries.ts';
 import { bodyOf, forge, join, readAll } from './frames.ts';
 

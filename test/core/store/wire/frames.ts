@@ -5,8 +5,8 @@
 
 import { crc32 } from 'node:zlib';
 
-import type { Decoded, FrameResult } from '../../../../src/core/store/wire/index.ts';
-import { type FrameReader } from '../../../../src/core/store/wire/index.ts';
+import type { Decoded } from '../../../../src/core/store/wire/index.ts';
+import type { FrameResult, FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
 
 export function bodyOf(frame: Uint8Array): Uint8Array {
   return frame.subarray(12, frame.length - 4);

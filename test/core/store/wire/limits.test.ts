@@ -21,15 +21,17 @@ import {
   decodeClientRequest,
   decodeClientRequests,
   decodeCommand,
-  decodePeerMessage,
   decodeServerReply,
   encodeClientRequest,
   encodeCommand,
-  encodePeerMessage,
   encodeServerReply,
-  FrameReader,
-  peekPeerSender,
 } from '../../../../src/core/store/wire/index.ts';
+import {
+  decodePeerMessage,
+  encodePeerMessage,
+  peekPeerSender,
+} from '../../../../src/core/log/wire/peer-codec.ts';
+import { FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
 import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.ts';
 import { writeRequest } from '../../../../src/core/store/wire/client-request-codec.ts';
 import { bodyOf, join, readAll, valueOf } from './frames.ts';

@@ -9,6 +9,7 @@ import {
   busyNoticeReply,
 } from '../../../../src/core/store/wire/client-busy-notice.ts';
 import type { ClockMessage } from '../../../../src/core/store/wire/clock-codec.ts';
+import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import * as wire from '../../../../src/core/store/wire/index.ts';
 import { packEntries } from '../../../../src/core/store/wire/packed-entries.ts';
 import { readRoot } from '../../../style/sources.ts';
@@ -26,7 +27,7 @@ import {
 const WALL_MS = 1_800_000_000_000;
 const READING = { ballot: { configurationId: 4, n: 7, priority: 2, pid: 3 }, logMs: 5_000 };
 
-const clock = (value: ClockMessage) => relay(wire.FRAME_KIND.clock, value);
+const clock = (value: ClockMessage) => relay(FRAME_KIND.clock, value);
 
 const SAMPLES: Readonly<Record<string, Sample>> = {
   redisMessages: request({ kind: 'redisMessages', index: 900, number: 2, offset: 70_000 }),

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 
 import { UNLISTED_CHANGES } from '../../../../src/features/redis/engine/batch/events.ts';
 import * as results from '../../../../src/features/redis/engine/batch/results.ts';
-import { FRAME_KIND } from '../../../../src/core/store/wire/index.ts';
+import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { event, relay, request, unit, written, type Sample } from './protocol-samples.ts';

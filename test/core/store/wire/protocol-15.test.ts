@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { FRAME_KIND } from '../../../../src/core/store/wire/index.ts';
+import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { relay, request } from './protocol-samples.ts';
 

@@ -6,6 +6,7 @@ import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../../../src/core/store/wire/announcement-codec.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
 import * as wire from '../../../../src/core/store/wire/index.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { bodyOf, valueOf } from './frames.ts';
@@ -27,8 +28,8 @@ function recode(frame: Uint8Array): readonly [kind: string, frame: Uint8Array] {
       return [reply.kind, wire.encodeHelloReply(reply)];
     }
     case FRAME_KIND.peerMessage: {
-      const message = valueOf(wire.decodePeerMessage(body));
-      return [message.body.kind, wire.encodePeerMessage(message)];
+      const message = valueOf(decodePeerMessage(body));
+      return [message.body.kind, encodePeerMessage(message)];
     }
     case FRAME_KIND.clientRequest: {
       const request = valueOf(wire.decodeClientRequest(body));

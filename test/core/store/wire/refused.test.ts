@@ -7,11 +7,8 @@ import { crc32 as nativeCrc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 
 import { crc32, crc32OfRange } from '../../../../src/core/base/codec/checksum.ts';
-import {
-  decodeCommand,
-  encodeClientRequest,
-  encodePeerMessage,
-} from '../../../../src/core/store/wire/index.ts';
+import { decodeCommand, encodeClientRequest } from '../../../../src/core/store/wire/index.ts';
+import { encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
 import { utf8ByteLength } from '../../../../src/core/base/text.ts';
 import { readUtf8, writeUtf8 } from '../../../../src/core/base/codec/utf8.ts';
 

@@ -7,13 +7,13 @@ import {
   decodeRelay,
   encodeClientRequest,
   encodeRelay,
-  FRAME_KIND,
-  FrameReader,
   isRelayFrameKind,
   type ClientRequest,
   type RelayFrameKind,
   type SideMessage,
 } from '../../../../src/core/store/wire/index.ts';
+import { FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
+import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import { MAX_PEER_FRAME_BYTES } from '../../../../src/core/base/limits.ts';
 
 const KINDS: readonly RelayFrameKind[] = [

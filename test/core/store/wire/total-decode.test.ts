@@ -5,7 +5,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { decodePeerMessage, encodePeerMessage } from '../../../../src/core/store/wire/index.ts';
+import { decodePeerMessage, encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
 import { fuzzFrames } from '../../../fuzz/fuzz-frames.ts';
 import { bodyOf, join } from './frames.ts';
 

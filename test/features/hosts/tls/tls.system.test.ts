@@ -17,8 +17,8 @@ import {
   decodeHelloReply,
   encodeClientRequest,
   encodeHello,
-  FrameReader,
 } from '../../../../src/core/store/wire/index.ts';
+import { FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
 import { encodePskRequest } from '../../../../src/core/store/wire/psk-codec.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
 import { until } from '../../../support/until.ts';

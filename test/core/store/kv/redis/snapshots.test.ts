@@ -14,9 +14,9 @@ import { Prng } from '../../../../../src/lab/simulator/base/prng.ts';
 import {
   encodeRelay,
   decodeRelay,
-  FrameReader,
   isRelayFrameKind,
 } from '../../../../../src/core/store/wire/index.ts';
+import { FrameReader } from '../../../../../src/core/log/wire/frame-reader.ts';
 import { decodeChunk } from '../../../../../src/core/store/wire/snapshot-codec.ts';
 import { sweep } from '../../../../support/sweep.ts';
 import { add, chunksOf, expire, loadChunks, randomEffect, RedisState, set } from './redis-state.ts';
