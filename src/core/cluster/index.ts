@@ -27,14 +27,12 @@ export {
   type ClusterLocation,
   type RemoteCluster,
 } from './directory/find-cluster.ts';
-export { removeGroupAccess } from './directory/group-access.ts';
 export {
   ownerOf,
   requireBackupNames,
   requireGatewayNames,
   requireNames,
 } from './directory/own-files.ts';
-export { loopbackWarning } from './loopback-name.ts';
 export {
   checkNodeFiles,
   validateCluster,

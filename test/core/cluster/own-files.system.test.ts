@@ -35,8 +35,8 @@ import {
   findCluster,
   initCluster,
   ownerOf,
-  removeGroupAccess,
 } from '../../../src/core/cluster/index.ts';
+import { removeGroupAccess } from '../../../src/core/cluster/directory/group-access.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
 import { addForeignFiles } from '../../support/foreign-files.ts';
 
