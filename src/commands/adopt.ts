@@ -29,7 +29,7 @@ import { retentionOf } from '../core/config/backup-config.ts';
 import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
 import { adoptCluster, isRemote } from '../core/cluster/index.ts';
 import { hasQuorum } from '../features/hosts/cluster/with-credential.ts';
-import { isBackupConfigured } from '../core/cluster/directory/archiver-record.ts';
+import { isBackupConfigured } from '../features/backup/cluster/archiver-record.ts';
 import { adoptArchive, describeDivergence, formatTime } from '../features/backup/archive/index.ts';
 import { resolveLocation } from '../features/backup/object-store/index.ts';
 

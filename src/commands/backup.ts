@@ -32,7 +32,7 @@ import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-fi
 import { detectSupervision } from '../core/base/platform/supervisor.ts';
 import { keyOfToken, parseMemberList } from '../features/hosts/founding/index.ts';
 import { isRemote, withResolvedLinks } from '../core/cluster/index.ts';
-import { storeMountPoint } from '../core/cluster/directory/backup-disks.ts';
+import { storeMountPoint } from '../features/backup/cluster/backup-disks.ts';
 import { withCredential } from '../features/hosts/cluster/with-credential.ts';
 import {
   archiverNameOf,

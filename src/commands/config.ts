@@ -3,7 +3,7 @@ import { readNodeConfig } from '../cli/base/node-config-file.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.ts';
 import { checkNodeFiles, type Cluster, type ConfigReport } from '../core/cluster/index.ts';
-import { isBackupConfigured } from '../core/cluster/directory/archiver-record.ts';
+import { isBackupConfigured } from '../features/backup/cluster/archiver-record.ts';
 import { isGatewayConfigured } from '../features/redis/cluster/gateway-record.ts';
 import { requireValidGateway } from '../features/redis/cluster/gateway-process.ts';
 import type { Setting, SettingValue } from '../core/config/node-settings.ts';

@@ -33,7 +33,7 @@ import {
 import { DEFAULT_REDIS_PORT } from '../core/config/redis-config.ts';
 import { workingDirectory } from '../core/base/platform/surroundings.ts';
 import { homeOf } from '../core/cluster/index.ts';
-import { redisFilesNote } from '../core/cluster/directory/redis-files.ts';
+import { redisFilesNote } from '../features/redis/cluster/redis-files.ts';
 
 type Faults = Omit<BackgroundChaos, 'signal'>;
 

@@ -18,7 +18,7 @@ import { formatEndpoint } from '../core/base/endpoint.ts';
 import { printable } from '../core/base/text.ts';
 import type { NetworkConfig } from '../core/config/network-config.ts';
 import { joinCluster, type JoinReport } from '../features/hosts/cluster/join-cluster.ts';
-import { loopbackWarning } from '../core/cluster/loopback-name.ts';
+import { loopbackWarning } from '../features/hosts/cluster/loopback-name.ts';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.ts';
 import { isOptionalValue } from '../cli/base/invocation.ts';
 import { installedUnitAudience } from '../core/base/platform/supervisor.ts';

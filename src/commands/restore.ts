@@ -27,7 +27,7 @@ import {
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { readSavedAuthority, restoreCluster } from '../features/backup/snapshots/index.ts';
 import type { NodeSource, RestoreReport } from '../features/backup/snapshots/index.ts';
-import { configuredLocation } from '../core/cluster/directory/archiver-record.ts';
+import { configuredLocation } from '../features/backup/cluster/archiver-record.ts';
 import { DEFAULT_INIT_NODES, findCluster, supervisedAudienceOf } from '../core/cluster/index.ts';
 import { ClusterLayout } from '../core/config/cluster-layout.ts';
 import { nodeFileSystem } from '../core/base/platform/node/node-file-system.ts';

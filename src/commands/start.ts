@@ -42,8 +42,8 @@ import {
   type LocalCluster,
   type StartReport,
 } from '../core/cluster/index.ts';
-import { completeRescue } from '../core/cluster/rescue-hold.ts';
-import { findArchiver } from '../core/cluster/directory/archiver-record.ts';
+import { completeRescue } from '../features/backup/rescue/rescue-hold.ts';
+import { findArchiver } from '../features/backup/cluster/archiver-record.ts';
 import { ignoreSuccessor } from '../features/backup/cluster/ignore-successor.ts';
 import { rejoinIfPassedOver } from '../features/hosts/cluster/join-cluster.ts';
 import { stopGateway, type StartedGateway } from '../features/redis/cluster/gateway-process.ts';

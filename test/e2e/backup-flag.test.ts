@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
 import { processesOf } from '../../scripts/support/processes.js';
-import type { ArchiverRecord } from '../../src/core/cluster/directory/archiver-record.ts';
+import type { ArchiverRecord } from '../../src/features/backup/cluster/archiver-record.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { backupIn, untilArchiver } from '../support/kept-backup.ts';
 import { MockBucket } from '../support/mock-bucket.ts';

@@ -4,7 +4,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 
 import { checkStoppedArchive } from '../../src/features/backup/cli/stopped-archive.ts';
-import { findArchiver } from '../../src/core/cluster/directory/archiver-record.ts';
+import { findArchiver } from '../../src/features/backup/cluster/archiver-record.ts';
 import { findCluster, stopNodes } from '../../src/core/cluster/index.ts';
 import { untilArchiver } from '../support/kept-backup.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

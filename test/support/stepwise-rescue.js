@@ -10,7 +10,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-import { completeRescue } from '../../src/core/cluster/rescue-hold.ts';
+import { completeRescue } from '../../src/features/backup/rescue/rescue-hold.ts';
 import { findCluster, manage } from '../../src/core/cluster/index.ts';
 import { SurvivorRescue } from '../../src/features/backup/rescue/index.ts';
 

@@ -13,7 +13,7 @@ import { ClusterLayout } from '../config/cluster-layout.ts';
 import { nodeFileSystem } from '../base/platform/node/node-file-system.ts';
 import { requireOwner } from '../base/platform/node/ownership.ts';
 import { stopArchiver } from '../../features/backup/cluster/archiver-process.ts';
-import { configuredLocation, findArchiver } from './directory/archiver-record.ts';
+import { configuredLocation, findArchiver } from '../../features/backup/cluster/archiver-record.ts';
 import { withCliLock } from './directory/cli-lock.ts';
 import type { OnStep } from '../admin/nodes/managed-cluster.ts';
 import { reading, removeIfEmpty, removeIfThere } from './directory/cluster-files.ts';

@@ -13,7 +13,7 @@ import { ClusterLayout } from '../config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../base/platform/node/node-file-system.ts';
 import { systemError } from '../base/system-error.ts';
 import { processesStartedIn } from './processes/process-search.ts';
-import { findArchiver } from './directory/archiver-record.ts';
+import { findArchiver } from '../../features/backup/cluster/archiver-record.ts';
 import { removeSocketDirectory } from './directory/socket-directory.ts';
 import { killProcesses } from './processes/stop-nodes.ts';
 import { findGateway } from '../../features/redis/cluster/gateway-record.ts';

@@ -34,7 +34,7 @@ import {
   removeIgnoreFiles,
   writeIgnoreFiles,
 } from '../../../src/core/cluster/directory/ignore-files.ts';
-import { stagedLayout } from '../../../src/core/cluster/directory/rescue-swap.ts';
+import { stagedLayout } from '../../../src/features/backup/rescue/rescue-swap.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 
 function project(files: Readonly<Record<string, string>>) {

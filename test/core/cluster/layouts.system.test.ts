@@ -33,7 +33,7 @@ import {
   renewIdentity,
 } from '../../../src/core/cluster/directory/cluster-identity.ts';
 import { planDisks, reserveDisks } from '../../../src/core/cluster/directory/node-disks.ts';
-import { commitSwap } from '../../../src/core/cluster/directory/rescue-swap.ts';
+import { commitSwap } from '../../../src/features/backup/rescue/rescue-swap.ts';
 import {
   adoptCluster,
   destroyCluster,
@@ -45,7 +45,7 @@ import {
   awaitRescue,
   requireSwappable,
   RescueHold,
-} from '../../../src/core/cluster/rescue-hold.ts';
+} from '../../../src/features/backup/rescue/rescue-hold.ts';
 import { requireReplaceable } from '../../../src/core/cluster/init-cluster.ts';
 import { requireOwnArchive } from '../../../src/features/backup/archive/inherit-archive.ts';
 import '../../support/seed-properties.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { loopbackWarning } from '../../../src/core/cluster/loopback-name.ts';
+import { loopbackWarning } from '../../../src/features/hosts/cluster/loopback-name.ts';
 import { parseNetwork } from '../../../src/core/config/network-config.ts';
 
 function warningFor(listen: string, address: string | Error): Promise<string | undefined> {

@@ -36,7 +36,7 @@ import {
   initCluster,
   ownerOf,
 } from '../../../src/core/cluster/index.ts';
-import { removeGroupAccess } from '../../../src/core/cluster/directory/group-access.ts';
+import { removeGroupAccess } from '../../../src/features/hosts/kubernetes/group-access.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
 import { addForeignFiles } from '../../support/foreign-files.ts';
 

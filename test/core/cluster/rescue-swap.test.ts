@@ -13,7 +13,7 @@ import {
   commitSwap,
   completeSwap,
   isSwapCommitted,
-} from '../../../src/core/cluster/directory/rescue-swap.ts';
+} from '../../../src/features/backup/rescue/rescue-swap.ts';
 import { crashStates, worstCase } from '../../support/crash-states.ts';
 import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 

@@ -11,7 +11,7 @@ import { formatEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { acceptsConnections } from '../../base/platform/node/socket-probe.ts';
-import { describeArchiver } from '../directory/archiver-record.ts';
+import { describeArchiver } from '../../../features/backup/cluster/archiver-record.ts';
 import { withCliLock } from '../directory/cli-lock.ts';
 import { reading, writeFileAtomically } from '../directory/cluster-files.ts';
 import { connectToCluster } from '../directory/connect-to-cluster.ts';

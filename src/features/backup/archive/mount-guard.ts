@@ -11,7 +11,7 @@ import { dirname } from 'node:path';
 
 import { advice, omnikv, renderAdvice } from '../../../core/base/advice/index.ts';
 import { hasCode } from '../../../core/base/errors.ts';
-import { readMountPoints, storeMountPoint } from '../../../core/cluster/directory/backup-disks.ts';
+import { readMountPoints, storeMountPoint } from '../cluster/backup-disks.ts';
 import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
 import { storeError } from '../object-store/directory-store.ts';
 import { isBucketUrl } from '../object-store/index.ts';

@@ -18,7 +18,7 @@ import { failureFileOf } from '../../../core/config/run-file.ts';
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
-import type { ArchiverProgress } from '../../../core/cluster/directory/archiver-record.ts';
+import type { ArchiverProgress } from '../cluster/archiver-record.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
 import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
 import { ignorePath } from '../../../core/cluster/directory/ignore-files.ts';

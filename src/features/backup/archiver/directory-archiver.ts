@@ -16,7 +16,7 @@ import {
   writeArchiverRecord,
   type ArchiverProgress,
   type ArchiverRecord,
-} from '../../../core/cluster/directory/archiver-record.ts';
+} from '../cluster/archiver-record.ts';
 import { withCliLock } from '../../../core/cluster/directory/cli-lock.ts';
 import { ensureDirectory } from '../../../core/cluster/directory/cluster-files.ts';
 import { requireSameCluster } from '../../../core/cluster/directory/companion-record.ts';

@@ -11,7 +11,7 @@ import { readBackupConfig } from '../../../core/config/backup-config.ts';
 import { nowMs } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { stopCompanion } from '../../../core/cluster/companions/companion-process.ts';
-import { findArchiver, isPending } from '../../../core/cluster/directory/archiver-record.ts';
+import { findArchiver, isPending } from '../cluster/archiver-record.ts';
 import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
 import { tryBackup } from '../archive/index.ts';
 

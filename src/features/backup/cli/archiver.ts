@@ -24,7 +24,7 @@ import {
   configuredLocation,
   findArchiver,
   isBackupConfigured,
-} from '../../../core/cluster/directory/archiver-record.ts';
+} from '../cluster/archiver-record.ts';
 import { identifyCluster, type Cluster, type StopReport } from '../../../core/cluster/index.ts';
 import type { Choice } from '../../../cli/base/process-choice.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';

@@ -9,12 +9,9 @@ import { endpointIn } from '../../../core/config/bucket-variables.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import { runTrial } from '../cluster/archiver-trial.ts';
 import { storeBackupConfig, withBackupFlags } from '../cluster/backup-setup.ts';
-import type { ArchiverRecord } from '../../../core/cluster/directory/archiver-record.ts';
+import type { ArchiverRecord } from '../cluster/archiver-record.ts';
 import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
-import {
-  configuredLocation,
-  isBackupConfigured,
-} from '../../../core/cluster/directory/archiver-record.ts';
+import { configuredLocation, isBackupConfigured } from '../cluster/archiver-record.ts';
 import { ownerOf, type Cluster } from '../../../core/cluster/index.ts';
 import { stopArchiver } from '../cluster/archiver-process.ts';
 import { readBackupAccess, setVariables } from '../archive/index.ts';

@@ -10,7 +10,7 @@ import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
 import { homeOf, locateCluster } from '../../../core/cluster/index.ts';
-import { isBackupConfigured } from '../../../core/cluster/directory/archiver-record.ts';
+import { isBackupConfigured } from '../cluster/archiver-record.ts';
 import { requireAnswer } from '../../../core/files/index.ts';
 import {
   isBucketUrl,

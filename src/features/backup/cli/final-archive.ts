@@ -5,13 +5,13 @@ import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
 import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
 import { nodesThatAre } from '../../../core/admin/index.ts';
 import { savedReportsOf } from '../cluster/archive-writer.ts';
-import { readArchiverRecord } from '../../../core/cluster/directory/archiver-record.ts';
+import { readArchiverRecord } from '../cluster/archiver-record.ts';
 import { awaitArchiver, startArchiver } from '../cluster/archiver-process.ts';
 import {
   configuredLocation,
   findArchiver,
   isBackupConfigured,
-} from '../../../core/cluster/directory/archiver-record.ts';
+} from '../cluster/archiver-record.ts';
 import {
   identifyCluster,
   isForeignArchive,

@@ -8,11 +8,8 @@
 
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { reportsOf } from '../cluster/archive-writer.ts';
-import {
-  readArchiverRecord,
-  type ArchiverRecord,
-} from '../../../core/cluster/directory/archiver-record.ts';
-import { configuredLocation } from '../../../core/cluster/directory/archiver-record.ts';
+import { readArchiverRecord, type ArchiverRecord } from '../cluster/archiver-record.ts';
+import { configuredLocation } from '../cluster/archiver-record.ts';
 import type { Cluster, StopReport } from '../../../core/cluster/index.ts';
 
 const READ_LOGS_MS = 5_000;

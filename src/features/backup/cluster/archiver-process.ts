@@ -16,11 +16,7 @@ import {
 } from '../../../core/cluster/companions/companion-process.ts';
 import type { Cluster, Place } from '../../../core/cluster/directory/find-cluster.ts';
 import { archiverNames } from '../../../core/cluster/directory/own-files.ts';
-import {
-  findArchiver,
-  isPending,
-  type ArchiverRecord,
-} from '../../../core/cluster/directory/archiver-record.ts';
+import { findArchiver, isPending, type ArchiverRecord } from './archiver-record.ts';
 
 const POLL_MS = 50;
 

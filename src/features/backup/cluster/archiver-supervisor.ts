@@ -19,7 +19,7 @@ import {
   isBackupConfigured,
   isLeftAlone,
   isSupervisedNode,
-} from '../../../core/cluster/directory/archiver-record.ts';
+} from './archiver-record.ts';
 import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
 import {
   inspectNodes,

@@ -15,7 +15,7 @@ import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/n
 import { epochMs } from '../../../core/base/platform/node/real-time.ts';
 import { writeFileAtomically } from '../../../core/cluster/directory/cluster-files.ts';
 import { prefixesOf, type Grant } from '../../../core/store/kv/model/access.ts';
-import type { RescueHold } from '../../../core/cluster/rescue-hold.ts';
+import type { RescueHold } from './rescue-hold.ts';
 import { restoreCluster } from '../snapshots/restore-cluster.ts';
 import { grantsOf, usersOf, type StateSource } from '../snapshots/state-source.ts';
 import type { Restart, Restored, Sources } from './options.ts';

@@ -6,7 +6,7 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { nowMs, realScheduler, sleep } from '../../../core/base/platform/node/real-time.ts';
 import { probeAddress } from '../../hosts/port/probe.ts';
-import { requireSwappable, RescueHold } from '../../../core/cluster/rescue-hold.ts';
+import { requireSwappable, RescueHold } from './rescue-hold.ts';
 import { stopIfAborted } from '../snapshots/ended.ts';
 import type { StateSource } from '../snapshots/state-source.ts';
 import { ArchiverReports } from './archiver-reports.ts';

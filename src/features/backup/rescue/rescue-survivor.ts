@@ -25,10 +25,10 @@ import {
   nodesWithHosts,
 } from '../../../core/admin/index.ts';
 import { localProvisioner, ownerOf, type LocalCluster } from '../../../core/cluster/index.ts';
-import { requireSwappable, RescueHold } from '../../../core/cluster/rescue-hold.ts';
+import { requireSwappable, RescueHold } from './rescue-hold.ts';
 import { stopArchiver } from '../cluster/archiver-process.ts';
 import { stopGateway } from '../../redis/cluster/gateway-process.ts';
-import { actualAside } from '../../../core/cluster/directory/rescue-swap.ts';
+import { actualAside } from './rescue-swap.ts';
 import { stopIfAborted } from '../snapshots/ended.ts';
 import { agreedRescuer, collectAgreements } from './agreements.ts';
 import { UNLOCATED, type UnreadableSource } from './archive-watch.ts';

@@ -30,10 +30,10 @@ import {
   removeIfThere,
   writeFileAtomically,
 } from '../../../core/cluster/directory/cluster-files.ts';
-import { listDamagedCopies } from '../../../core/cluster/directory/damaged-copies.ts';
+import { listDamagedCopies } from './damaged-copies.ts';
 import { findCluster } from '../../../core/cluster/directory/find-cluster.ts';
-import { followMove } from '../../../core/cluster/follow-move.ts';
-import { logRedisFiles } from '../../../core/cluster/directory/redis-files.ts';
+import { followMove } from './follow-move.ts';
+import { logRedisFiles } from '../../redis/cluster/redis-files.ts';
 import { clusterNames, ownerOf, requireNames } from '../../../core/cluster/directory/own-files.ts';
 import { findRemains, initCluster } from '../../../core/cluster/init-cluster.ts';
 import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.ts';

@@ -49,7 +49,7 @@ import {
 } from '../../../core/cluster/directory/cluster-identity.ts';
 import type { Cluster, ClusterEnvironment } from '../../../core/cluster/directory/find-cluster.ts';
 import { writeIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
-import { writeGuestDirectory } from '../../../core/cluster/directory/guest-directory.ts';
+import { writeGuestDirectory } from './guest-directory.ts';
 import { planDisks, reserveDisks, takeDisk } from '../../../core/cluster/directory/node-disks.ts';
 import {
   clusterNames,

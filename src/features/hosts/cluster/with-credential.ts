@@ -17,7 +17,7 @@ import {
   type ClusterLocation,
   type RemoteCluster,
 } from '../../../core/cluster/directory/find-cluster.ts';
-import { removeGroupAccess } from '../../../core/cluster/directory/group-access.ts';
+import { removeGroupAccess } from '../kubernetes/group-access.ts';
 import type { Enrolment } from './enrol.ts';
 import { keepCredential, type Contact, type Step } from '../renewal/credential-keeper.ts';
 import { findSuccessor, moveToSuccessor } from '../renewal/find-successor.ts';

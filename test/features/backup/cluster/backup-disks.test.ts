@@ -8,7 +8,7 @@ import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform
 import {
   readMountPoints,
   storeMountPoint,
-} from '../../../../src/core/cluster/directory/backup-disks.ts';
+} from '../../../../src/features/backup/cluster/backup-disks.ts';
 import type { Cluster } from '../../../../src/core/cluster/directory/find-cluster.ts';
 import { MountGuard } from '../../../../src/features/backup/archive/mount-guard.ts';
 import { DirectoryStore } from '../../../../src/features/backup/object-store/directory-store.ts';

@@ -42,7 +42,7 @@ import {
 import { predecessorsOf } from '../../../../src/core/store/kv/predecessors.ts';
 import { readEffects } from '../../../../src/core/store/kv/redis/effect-codec.ts';
 import { flusherOf } from '../../../../src/core/store/kv/redis/flush-note.ts';
-import { listDamagedCopies } from '../../../../src/core/cluster/directory/damaged-copies.ts';
+import { listDamagedCopies } from '../../../../src/features/hosts/cluster/damaged-copies.ts';
 import {
   ZoneWatch,
   type ZoneWatchOptions,

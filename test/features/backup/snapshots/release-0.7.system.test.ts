@@ -11,7 +11,7 @@ import { readRescuerFile } from '../../../../src/core/config/rescuer-file.ts';
 import { readSuccessorsFile } from '../../../../src/core/config/successors-file.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
-import { completeSwap } from '../../../../src/core/cluster/directory/rescue-swap.ts';
+import { completeSwap } from '../../../../src/features/backup/rescue/rescue-swap.ts';
 import { FormerCertificates } from '../../../../src/features/backup/succession/former-certificates.ts';
 import { ROOT } from '../../../style/sources.ts';
 

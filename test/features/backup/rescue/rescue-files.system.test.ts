@@ -15,21 +15,21 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
-import { silentLogger } from '../../../src/core/base/platform/node/file-logger.ts';
-import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
-import { listDataDirectory } from '../../../src/core/log/storage/index.ts';
+import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
+import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
+import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
+import { listDataDirectory } from '../../../../src/core/log/storage/index.ts';
 import {
   deleteCopy,
   isInOwnPlace,
   listDamagedCopies,
-} from '../../../src/core/cluster/directory/damaged-copies.ts';
+} from '../../../../src/features/hosts/cluster/damaged-copies.ts';
 import {
   awaitRescue,
   requireSwappable,
   RescueHold,
-} from '../../../src/core/cluster/rescue-hold.ts';
-import { initCluster } from '../../../src/core/cluster/index.ts';
+} from '../../../../src/features/backup/rescue/rescue-hold.ts';
+import { initCluster } from '../../../../src/core/cluster/index.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 

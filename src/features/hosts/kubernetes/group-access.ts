@@ -6,12 +6,12 @@
 import { chmodSync, lstatSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
-import { hasCode } from '../../base/errors.ts';
-import { ClusterLayout } from '../../config/cluster-layout.ts';
-import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file-system.ts';
-import { writing } from './cluster-files.ts';
-import { isIgnoreFile } from './ignore-files.ts';
-import { FOLDERS, listEntries } from './own-files.ts';
+import { hasCode } from '../../../core/base/errors.ts';
+import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
+import { writing } from '../../../core/cluster/directory/cluster-files.ts';
+import { isIgnoreFile } from '../../../core/cluster/directory/ignore-files.ts';
+import { FOLDERS, listEntries } from '../../../core/cluster/directory/own-files.ts';
 
 const GROUP_WRITE = 0o020;
 const OTHERS_WRITE = 0o002;

@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 
-import { advice, omnikv, renderAdvice, type Advice } from '../../base/advice/index.ts';
-import type { Logger } from '../../base/platform/ports/index.ts';
-import { namesIn } from './cluster-files.ts';
+import { advice, omnikv, renderAdvice, type Advice } from '../../../core/base/advice/index.ts';
+import type { Logger } from '../../../core/base/platform/ports/index.ts';
+import { namesIn } from '../../../core/cluster/directory/cluster-files.ts';
 
 /**
  * Says how to import the Redis files beside a new cluster, or returns undefined if there are none.

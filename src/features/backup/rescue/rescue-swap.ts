@@ -15,9 +15,9 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import * as z from 'zod/mini';
 
-import { hasCode, OmnikvError } from '../../base/errors.ts';
-import { parseJson } from '../../base/json.ts';
-import { ClusterLayout } from '../../config/cluster-layout.ts';
+import { hasCode, OmnikvError } from '../../../core/base/errors.ts';
+import { parseJson } from '../../../core/base/json.ts';
+import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import {
   ensureDirectory,
   listIfThere,
@@ -26,8 +26,8 @@ import {
   requireLinkTarget,
   writeFileAtomically,
   writing,
-} from './cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+} from '../../../core/cluster/directory/cluster-files.ts';
+import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
 
 type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
 

@@ -6,16 +6,16 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
-import { decodeLeniently } from '../base/text/decode.ts';
-import { readAddressesFile } from '../config/addresses-file.ts';
-import type { NetworkConfig } from '../config/network-config.ts';
-import { loadNodeConfig } from '../config/node-config.ts';
-import { withNetwork } from '../config/templates.ts';
-import { formatEndpoint, isWildcard, type TcpEndpoint } from '../base/endpoint.ts';
-import { requireOwner } from '../base/platform/node/ownership.ts';
-import type { Logger } from '../base/platform/ports/index.ts';
-import { reading, writeSettings } from './directory/cluster-files.ts';
-import type { Cluster } from './directory/find-cluster.ts';
+import { decodeLeniently } from '../../../core/base/text/decode.ts';
+import { readAddressesFile } from '../../../core/config/addresses-file.ts';
+import type { NetworkConfig } from '../../../core/config/network-config.ts';
+import { loadNodeConfig } from '../../../core/config/node-config.ts';
+import { withNetwork } from '../../../core/config/templates.ts';
+import { formatEndpoint, isWildcard, type TcpEndpoint } from '../../../core/base/endpoint.ts';
+import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
+import type { Logger } from '../../../core/base/platform/ports/index.ts';
+import { reading, writeSettings } from '../../../core/cluster/directory/cluster-files.ts';
+import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
 
 interface CommandLine {
   readonly members: readonly TcpEndpoint[];

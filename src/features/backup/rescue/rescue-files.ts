@@ -3,10 +3,16 @@
 import { lstatSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 
-import { GUARD_FILE } from '../../base/platform/ports/index.ts';
-import { listIfThere, reading } from './cluster-files.ts';
-import type { Place } from './find-cluster.ts';
-import { clusterNames, findTaken, listOwn, listReplaced, nodeNames } from './own-files.ts';
+import { GUARD_FILE } from '../../../core/base/platform/ports/index.ts';
+import { listIfThere, reading } from '../../../core/cluster/directory/cluster-files.ts';
+import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
+import {
+  clusterNames,
+  findTaken,
+  listOwn,
+  listReplaced,
+  nodeNames,
+} from '../../../core/cluster/directory/own-files.ts';
 
 /** The names in `data/` that hold the data of a node, however damaged. */
 export function nodeDataNames(place: Place): readonly string[] {

@@ -6,8 +6,8 @@
 import { lookup } from 'node:dns/promises';
 import { hostname } from 'node:os';
 
-import type { NetworkConfig } from '../config/network-config.ts';
-import { formatEndpoint } from '../base/endpoint.ts';
+import type { NetworkConfig } from '../../../core/config/network-config.ts';
+import { formatEndpoint } from '../../../core/base/endpoint.ts';
 
 export interface OwnName {
   readonly name: string;

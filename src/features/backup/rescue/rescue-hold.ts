@@ -14,19 +14,19 @@ import {
 } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 
-import { errorIdOf, OmnikvError } from '../base/errors.ts';
-import { ClusterLayout } from '../config/cluster-layout.ts';
-import type { HttpAddress } from '../config/http-address.ts';
-import { encodeRunDirectoryFile, parseSupervisorFile } from '../config/run-file.ts';
-import { isDirectoryHeld } from '../base/platform/held-directory.ts';
-import { machine } from '../base/platform/machine.ts';
-import { nodeFileSystem as fileSystem } from '../base/platform/node/node-file-system.ts';
-import { requireOwner } from '../base/platform/node/ownership.ts';
-import { sleep } from '../base/platform/node/real-time.ts';
-import type { HeldGuard, Logger } from '../base/platform/ports/index.ts';
-import { socketSurroundings } from '../base/platform/surroundings.ts';
-import { serveHealth, type HealthServer } from '../../features/hosts/port/health-server.ts';
-import { withCliLock } from './directory/cli-lock.ts';
+import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
+import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import type { HttpAddress } from '../../../core/config/http-address.ts';
+import { encodeRunDirectoryFile, parseSupervisorFile } from '../../../core/config/run-file.ts';
+import { isDirectoryHeld } from '../../../core/base/platform/held-directory.ts';
+import { machine } from '../../../core/base/platform/machine.ts';
+import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
+import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
+import { sleep } from '../../../core/base/platform/node/real-time.ts';
+import type { HeldGuard, Logger } from '../../../core/base/platform/ports/index.ts';
+import { socketSurroundings } from '../../../core/base/platform/surroundings.ts';
+import { serveHealth, type HealthServer } from '../../hosts/port/health-server.ts';
+import { withCliLock } from '../../../core/cluster/directory/cli-lock.ts';
 import {
   ensureDirectory,
   isLink,
@@ -35,29 +35,27 @@ import {
   removeIfThere,
   writeFileAtomically,
   writing,
-} from './directory/cluster-files.ts';
-import { identifyCluster, requireSeparate } from './directory/cluster-identity.ts';
-import { findCluster, type Cluster } from './directory/find-cluster.ts';
-import { writeIgnoreFiles } from './directory/ignore-files.ts';
-import { freeName } from './directory/move-aside.ts';
-import { planDisks, reserveDisks } from './directory/node-disks.ts';
-import { requireKeyNames } from './directory/own-files.ts';
+} from '../../../core/cluster/directory/cluster-files.ts';
+import {
+  identifyCluster,
+  requireSeparate,
+} from '../../../core/cluster/directory/cluster-identity.ts';
+import { findCluster, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { writeIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
+import { freeName } from '../../../core/cluster/directory/move-aside.ts';
+import { planDisks, reserveDisks } from '../../../core/cluster/directory/node-disks.ts';
+import { requireKeyNames } from '../../../core/cluster/directory/own-files.ts';
 import {
   findTakenPath,
   isRescueDirectoryEmpty,
   nodeDataNames,
   replacedFiles,
   stagedPaths,
-} from './directory/rescue-files.ts';
-import { requireNoneRunning } from './init-cluster.ts';
-import { forgetNode } from './processes/node-process.ts';
-import { metricsWithoutNode } from '../../features/hosts/cluster/waiting-node.ts';
-import {
-  commitSwap,
-  completeSwap,
-  isSwapCommitted,
-  stagedLayout,
-} from './directory/rescue-swap.ts';
+} from './rescue-files.ts';
+import { requireNoneRunning } from '../../../core/cluster/init-cluster.ts';
+import { forgetNode } from '../../../core/cluster/processes/node-process.ts';
+import { metricsWithoutNode } from '../../hosts/cluster/waiting-node.ts';
+import { commitSwap, completeSwap, isSwapCommitted, stagedLayout } from './rescue-swap.ts';
 
 /** The id of the first node of a rescued cluster. */
 const RESCUED_PID = 1;
@@ -331,7 +329,7 @@ async function hasRescue(place: Cluster): Promise<boolean> {
 }
 
 async function configuredHttp(directory: string): Promise<HttpAddress | undefined> {
-  const { loadNodeConfig } = await import('../config/node-config.ts');
+  const { loadNodeConfig } = await import('../../../core/config/node-config.ts');
   try {
     const { layout, pids } = findCluster({ directory });
     return loadNodeConfig({ fileSystem, layout, pid: pids[0]! }).http;

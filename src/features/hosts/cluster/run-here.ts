@@ -8,29 +8,29 @@
 
 import { createRequire } from 'node:module';
 
-import { advice, launch, omnikv, startNodes, stopNodes } from '../base/advice/index.ts';
-import type { BackupConfig } from '../config/backup-config.ts';
-import type { PlacementFlags } from '../config/placement.ts';
-import type { RedisConfig } from '../config/redis-config.ts';
-import { formatEndpoint } from '../base/endpoint.ts';
-import { OmnikvError } from '../base/errors.ts';
-import { packageVariables } from '../base/platform/programs/own-programs.ts';
-import { requireOwner } from '../base/platform/node/ownership.ts';
-import type { Logger } from '../base/platform/ports/index.ts';
-import type { Companion, Restart } from '../base/companion.ts';
-import type { Replacer } from '../base/live-node.ts';
-import { isSupervisedNode } from './directory/archiver-record.ts';
-import { ensureDirectory } from './directory/cluster-files.ts';
-import { renewIdentity } from './directory/cluster-identity.ts';
-import { withResolvedLinks, type Cluster } from './directory/find-cluster.ts';
-import { refreshIgnoreFiles } from './directory/ignore-files.ts';
-import { prepareSocketDirectory } from './directory/socket-directory.ts';
-import { requireValid } from './directory/validate-cluster.ts';
-import { ignoreSuccessor } from '../../features/backup/cluster/ignore-successor.ts';
-import { checkCopy } from './processes/copied-cluster.ts';
-import { dataError } from './processes/launch-nodes.ts';
-import { inspectNodes, isLive } from './processes/node-process.ts';
-import { findServer } from './processes/spawn-node.ts';
+import { advice, launch, omnikv, startNodes, stopNodes } from '../../../core/base/advice/index.ts';
+import type { BackupConfig } from '../../../core/config/backup-config.ts';
+import type { PlacementFlags } from '../../../core/config/placement.ts';
+import type { RedisConfig } from '../../../core/config/redis-config.ts';
+import { formatEndpoint } from '../../../core/base/endpoint.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { packageVariables } from '../../../core/base/platform/programs/own-programs.ts';
+import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
+import type { Logger } from '../../../core/base/platform/ports/index.ts';
+import type { Companion, Restart } from '../../../core/base/companion.ts';
+import type { Replacer } from '../../../core/base/live-node.ts';
+import { isSupervisedNode } from '../../backup/cluster/archiver-record.ts';
+import { ensureDirectory } from '../../../core/cluster/directory/cluster-files.ts';
+import { renewIdentity } from '../../../core/cluster/directory/cluster-identity.ts';
+import { withResolvedLinks, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { refreshIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
+import { prepareSocketDirectory } from '../../../core/cluster/directory/socket-directory.ts';
+import { requireValid } from '../../../core/cluster/directory/validate-cluster.ts';
+import { ignoreSuccessor } from '../../backup/cluster/ignore-successor.ts';
+import { checkCopy } from '../../../core/cluster/processes/copied-cluster.ts';
+import { dataError } from '../../../core/cluster/processes/launch-nodes.ts';
+import { inspectNodes, isLive } from '../../../core/cluster/processes/node-process.ts';
+import { findServer } from '../../../core/cluster/processes/spawn-node.ts';
 
 export interface RunHereOptions {
   /** May be omitted if the directory holds only one node. */
@@ -125,8 +125,7 @@ async function superviseGateway(
   pid: number,
   { flags, logger }: NonNullable<RunHereOptions['redis']>,
 ): Promise<Companion> {
-  const { startSupervisedGateway } =
-    await import('../../features/redis/cluster/gateway-supervisor.ts');
+  const { startSupervisedGateway } = await import('../../redis/cluster/gateway-supervisor.ts');
   const layout = cluster.layout.withGateway(cluster.pids.length > 1 ? `redis${pid}` : 'redis');
   return await startSupervisedGateway({ ...cluster, layout }, flags, logger);
 }
@@ -135,8 +134,7 @@ async function superviseArchiver(
   cluster: Cluster,
   { flags, logger }: NonNullable<RunHereOptions['backup']>,
 ): Promise<Companion> {
-  const { startSupervisedArchiver } =
-    await import('../../features/backup/cluster/archiver-supervisor.ts');
+  const { startSupervisedArchiver } = await import('../../backup/cluster/archiver-supervisor.ts');
   return startSupervisedArchiver(cluster, flags, logger);
 }
 
@@ -152,7 +150,7 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
 
 /** The file decides where a node listens, so a volume of another node must not go unnoticed. */
 async function requireAddress(cluster: Cluster, pid: number, address: string): Promise<void> {
-  const { loadNodeConfig } = await import('../config/node-config.ts');
+  const { loadNodeConfig } = await import('../../../core/config/node-config.ts');
   const { network } = loadNodeConfig({
     fileSystem: cluster.fileSystem,
     layout: cluster.layout,

@@ -9,9 +9,9 @@ import { basename, dirname, join } from 'node:path';
 
 import * as z from 'zod/mini';
 
-import { parseJson } from '../../base/json.ts';
-import type { DamagedCopy } from '../../../features/hosts/founding/index.ts';
-import type { DataContents } from '../../log/storage/directory/data-directory.ts';
+import { parseJson } from '../../../core/base/json.ts';
+import type { DamagedCopy } from '../founding/index.ts';
+import type { DataContents } from '../../../core/log/storage/directory/data-directory.ts';
 import {
   listIfThere,
   reading,
@@ -20,10 +20,10 @@ import {
   removeIfThere,
   writeFileAtomically,
   writing,
-} from './cluster-files.ts';
-import { isSettingsCopy } from './file-proofs.ts';
-import type { Cluster } from './find-cluster.ts';
-import { listSetAside } from './move-aside.ts';
+} from '../../../core/cluster/directory/cluster-files.ts';
+import { isSettingsCopy } from '../../../core/cluster/directory/file-proofs.ts';
+import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { listSetAside } from '../../../core/cluster/directory/move-aside.ts';
 
 const MARK_FILE = 'damaged.json';
 const MARK = z.object({

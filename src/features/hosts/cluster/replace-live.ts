@@ -7,25 +7,25 @@
  * `replace-damaged.ts` does the rest, after the process has started again.
  */
 
-import { formatEndpoint } from '../base/endpoint.ts';
-import { reasonOf } from '../base/errors.ts';
-import { LastReason } from '../base/last-reason.ts';
-import type { LiveNode, NodeEnd, Replacer } from '../base/live-node.ts';
+import { formatEndpoint } from '../../../core/base/endpoint.ts';
+import { reasonOf } from '../../../core/base/errors.ts';
+import { LastReason } from '../../../core/base/last-reason.ts';
+import type { LiveNode, NodeEnd, Replacer } from '../../../core/base/live-node.ts';
 import {
   isRepeatedDamage,
   nextStepWhileWithdrawn,
   REPEATED_DAMAGE,
   whyNotReplaced,
   type DamagedNode,
-} from '../../features/hosts/founding/index.ts';
-import { sleep } from '../base/platform/node/real-time.ts';
-import { removeIfThere } from './directory/cluster-files.ts';
-import { listDamagedCopies, markDamaged } from './directory/damaged-copies.ts';
-import type { Cluster } from './directory/find-cluster.ts';
-import { requireReplaceable } from './init-cluster.ts';
-import { pendingKeys, redeemWithStoredKey } from '../../features/hosts/cluster/join-cluster.ts';
+} from '../founding/index.ts';
+import { sleep } from '../../../core/base/platform/node/real-time.ts';
+import { removeIfThere } from '../../../core/cluster/directory/cluster-files.ts';
+import { listDamagedCopies, markDamaged } from './damaged-copies.ts';
+import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { requireReplaceable } from '../../../core/cluster/init-cluster.ts';
+import { pendingKeys, redeemWithStoredKey } from './join-cluster.ts';
 import { askForReplacement, hasRetired } from './replace-damaged.ts';
-import { ASK_MS, type MemberOptions } from '../../features/hosts/cluster/waiting-node.ts';
+import { ASK_MS, type MemberOptions } from './waiting-node.ts';
 
 const POLL_MS = 500;
 /** Two checks of the files, in which the other nodes notice an accident that has hit them too. */

@@ -5,11 +5,16 @@
 
 import { dirname } from 'node:path';
 
-import { ClusterLayout } from '../../config/cluster-layout.ts';
-import { renderGuestFile } from '../../config/templates.ts';
-import { OmnikvError } from '../../base/errors.ts';
-import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file-system.ts';
-import { ensureDirectory, reading, removeIfThere, writeFileAtomically } from './cluster-files.ts';
+import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import { renderGuestFile } from '../../../core/config/templates.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
+import {
+  ensureDirectory,
+  reading,
+  removeIfThere,
+  writeFileAtomically,
+} from '../../../core/cluster/directory/cluster-files.ts';
 
 export interface GuestDirectoryOptions {
   readonly directory: string;

@@ -14,18 +14,22 @@
 
 import { existsSync } from 'node:fs';
 
-import { replaceLostData, type Advice } from '../base/advice/index.ts';
-import { assertRule } from '../base/assert.ts';
-import { formatEndpoint } from '../base/endpoint.ts';
-import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../base/errors.ts';
-import { LastReason } from '../base/last-reason.ts';
-import { DISK_RESERVE_SEGMENTS } from '../base/limits.ts';
-import type { Welcome } from '../../features/hosts/certificates/index.ts';
-import { readClusterConfig } from '../config/cluster-config.ts';
-import { loadNodeConfig, type NodeConfig } from '../config/node-config.ts';
-import { placementOf } from '../config/placement.ts';
-import { encodeRunDirectoryFile, failureFileOf, parseFailureFile } from '../config/run-file.ts';
-import { readSuccessorsFile } from '../config/successors-file.ts';
+import { replaceLostData, type Advice } from '../../../core/base/advice/index.ts';
+import { assertRule } from '../../../core/base/assert.ts';
+import { formatEndpoint } from '../../../core/base/endpoint.ts';
+import { adviceOf, errorIdOf, OmnikvError, reasonOf } from '../../../core/base/errors.ts';
+import { LastReason } from '../../../core/base/last-reason.ts';
+import { DISK_RESERVE_SEGMENTS } from '../../../core/base/limits.ts';
+import type { Welcome } from '../certificates/index.ts';
+import { readClusterConfig } from '../../../core/config/cluster-config.ts';
+import { loadNodeConfig, type NodeConfig } from '../../../core/config/node-config.ts';
+import { placementOf } from '../../../core/config/placement.ts';
+import {
+  encodeRunDirectoryFile,
+  failureFileOf,
+  parseFailureFile,
+} from '../../../core/config/run-file.ts';
+import { readSuccessorsFile } from '../../../core/config/successors-file.ts';
 import {
   answerWhileDamaged,
   isRepeatedDamage,
@@ -35,17 +39,17 @@ import {
   whyNotReplaced,
   type DamagedNode,
   type Release,
-} from '../../features/hosts/founding/index.ts';
-import { requireOwner } from '../base/platform/node/ownership.ts';
-import { PORT_SERVICES, withToken } from '../../features/hosts/port-services/index.ts';
-import type { DataContents } from '../log/storage/directory/data-directory.ts';
-import type { PskService } from '../../features/hosts/port/psk-service.ts';
+} from '../founding/index.ts';
+import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
+import { PORT_SERVICES, withToken } from '../port-services/index.ts';
+import type { DataContents } from '../../../core/log/storage/directory/data-directory.ts';
+import type { PskService } from '../port/psk-service.ts';
 import {
   reading,
   readIfThere,
   removeIfThere,
   writeFileAtomically,
-} from './directory/cluster-files.ts';
+} from '../../../core/cluster/directory/cluster-files.ts';
 import {
   bytesToReplace,
   deleteContents,
@@ -54,11 +58,11 @@ import {
   listDamagedCopies,
   markDamaged,
   type StoredCopy,
-} from './directory/damaged-copies.ts';
-import { findCluster, type Cluster } from './directory/find-cluster.ts';
-import { requireReplaceable } from './init-cluster.ts';
-import { joinCluster, pendingKeys } from '../../features/hosts/cluster/join-cluster.ts';
-import { forgetNode, forgetProcess } from './processes/node-process.ts';
+} from './damaged-copies.ts';
+import { findCluster, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { requireReplaceable } from '../../../core/cluster/init-cluster.ts';
+import { joinCluster, pendingKeys } from './join-cluster.ts';
+import { forgetNode, forgetProcess } from '../../../core/cluster/processes/node-process.ts';
 import {
   ASK_MS,
   askOthers,
@@ -66,7 +70,7 @@ import {
   waitForNode,
   type MemberOptions,
   type WaitingNode,
-} from '../../features/hosts/cluster/waiting-node.ts';
+} from './waiting-node.ts';
 
 export interface ReplaceDamagedOptions extends MemberOptions {
   /** The error with which the node has just stopped, if this process then started again. */
@@ -111,7 +115,7 @@ export async function replaceIfDamaged(options: ReplaceDamagedOptions): Promise<
     throw notReplaced(damage, REPEATED_DAMAGE, advice);
   }
   const settings = { ...options, network, http: options.http ?? config.http };
-  const { listDataDirectory } = await import('../log/storage/index.ts');
+  const { listDataDirectory } = await import('../../../core/log/storage/index.ts');
   const filesIn = (path: string) => reading(path, () => listDataDirectory(fileSystem, path));
   const finding = { cluster, own, config, damage, filesIn };
   await waitForNode(new WaitingDamagedNode(finding, settings), settings);
@@ -152,7 +156,7 @@ async function findDamage(
   const failure = readIfThere(fileSystem, layout.failureFile(pid), parseFailureFile);
   const isSuspect =
     !canRestart || reportedDamage !== undefined || failure?.code === 'OMNIKV_CORRUPT_DATA';
-  const { readIdentity, readMembershipFile } = await import('../log/storage/index.ts');
+  const { readIdentity, readMembershipFile } = await import('../../../core/log/storage/index.ts');
   try {
     readIdentity({ fileSystem, path, expected: { clusterId, pid } });
     readMembershipFile(fileSystem, path);

@@ -2,15 +2,15 @@
 
 import * as z from 'zod/mini';
 
-import { ARCHIVER_STATES, type ArchiverState } from '../../base/companion.ts';
-import { OmnikvError } from '../../base/errors.ts';
-import { FAILURE_FILE, PROCESS, type FailureFile } from '../../config/run-file.ts';
-import { machine } from '../../base/platform/machine.ts';
-import { epochMs } from '../../base/platform/node/real-time.ts';
-import type { ProcessIdentity } from '../../base/platform/ports/processes.ts';
-import type { LocalArchiver } from '../../admin/nodes/managed-cluster.ts';
-import { readRecord, writeRecord } from './companion-record.ts';
-import type { Place } from './find-cluster.ts';
+import { ARCHIVER_STATES, type ArchiverState } from '../../../core/base/companion.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { FAILURE_FILE, PROCESS, type FailureFile } from '../../../core/config/run-file.ts';
+import { machine } from '../../../core/base/platform/machine.ts';
+import { epochMs } from '../../../core/base/platform/node/real-time.ts';
+import type { ProcessIdentity } from '../../../core/base/platform/ports/processes.ts';
+import type { LocalArchiver } from '../../../core/admin/nodes/managed-cluster.ts';
+import { readRecord, writeRecord } from '../../../core/cluster/directory/companion-record.ts';
+import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
 
 /** `omnikv run` usually takes an archiver over within this time after its start. */
 const TAKE_OVER_MS = 30_000;
@@ -83,7 +83,7 @@ export function isBackupConfigured({ layout, fileSystem }: Place): boolean {
 /** Resolves to undefined if `config/backup.toml` is missing or invalid. */
 export async function configuredLocation(cluster: Place): Promise<string | undefined> {
   if (!isBackupConfigured(cluster)) return undefined;
-  const { readBackupConfig } = await import('../../config/backup-config.ts');
+  const { readBackupConfig } = await import('../../../core/config/backup-config.ts');
   try {
     return readBackupConfig(cluster)?.location;
   } catch (error) {

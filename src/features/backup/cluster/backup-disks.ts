@@ -5,12 +5,16 @@
 
 import { statSync } from 'node:fs';
 
-import { OmnikvError } from '../../base/errors.ts';
-import { isObject, parseJson } from '../../base/json.ts';
-import type { ClusterLayout } from '../../config/cluster-layout.ts';
-import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
-import { readIfThere, removeIfThere, writeFileAtomically } from './cluster-files.ts';
-import { requireNames } from './own-files.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { isObject, parseJson } from '../../../core/base/json.ts';
+import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
+import {
+  readIfThere,
+  removeIfThere,
+  writeFileAtomically,
+} from '../../../core/cluster/directory/cluster-files.ts';
+import { requireNames } from '../../../core/cluster/directory/own-files.ts';
 
 /** Returns the mount points by the archives' locations. A damaged file has none. */
 export function readMountPoints(layout: ClusterLayout): Map<string, string> {
