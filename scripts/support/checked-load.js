@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LineFile } from '../../src/cli/operations/line-file.ts';
+import { LineFile } from '../../src/lab/cli/line-file.ts';
 import { startRecording } from '../../src/lab/checker/recording.ts';
 import { realPorts } from '../../src/core/client/real-ports.ts';
 import { runRecordedLoop } from '../../src/lab/load/index.ts';

@@ -1,6 +1,6 @@
 import { string } from '@oclif/core/args';
 import { advice, omnikv } from '../core/base/advice/index.ts';
-import { BatchCommand, batchFlags } from '../cli/operations/batch-command.ts';
+import { BatchCommand, batchFlags } from '../features/transfer/cli/batch-command.ts';
 import { Input } from '../core/files/index.ts';
 
 export default class Batch extends BatchCommand {

@@ -11,7 +11,7 @@ import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { byDefault, countFlag, durationFlag, parseCount, timeoutFlag } from '../cli/base/flags.ts';
 import { isStandardOutput } from '../core/files/index.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { LineFile } from '../cli/operations/line-file.ts';
+import { LineFile } from '../lab/cli/line-file.ts';
 import { renderTable } from '../cli/terminal/output.ts';
 import { withNextStep } from '../cli/base/unavailable-error.ts';
 import { connectToCluster, type ClusterLocation } from '../core/cluster/index.ts';

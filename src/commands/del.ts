@@ -69,7 +69,7 @@ export default class Del extends VerbCommand {
 
 async function deleteMany(client: Client, typed: readonly string[], flags: DelFlags) {
   const { deleteKeys, keysWithPrefix, readKeys, unambiguous } =
-    await import('../cli/operations/delete-keys.ts');
+    await import('../features/redis/cli/delete-keys.ts');
   const options = { deadlineMs: flags.timeout };
   if (flags.stdin) {
     const keys = readKeys(process.stdin, flags.null ? 'zero' : 'newline');

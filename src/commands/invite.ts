@@ -1,14 +1,14 @@
 import { string as argument } from '@oclif/core/args';
 import { string } from '@oclif/core/flags';
 import { byDefault, durationFlag, timeoutFlag } from '../cli/base/flags.ts';
-import { prefixFlag, prefixLimitOf } from '../cli/base/prefix-flag.ts';
+import { prefixFlag, prefixLimitOf } from '../features/hosts/cli/prefix-flag.ts';
 import type { Output } from '../cli/terminal/output.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { StoreCommand } from '../cli/operations/store-command.ts';
 import type { DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { addressBookOf, type ReachedCluster } from '../core/cluster/index.ts';
 import { renderInvitation } from '../features/hosts/cli/render-access.ts';
-import { warnIfRetiringEnds } from '../features/backup/cli/render-retiring.ts';
+import { warnIfRetiringEnds } from '../features/hosts/cli/render-retiring.ts';
 import {
   readRetiring,
   createInvitation,

@@ -6,7 +6,7 @@ import { BaseCommand } from '../cli/base/base-command.ts';
 import { guardNewCluster, placeNewCluster, warnOfCluster } from '../cli/base/publish-guard.ts';
 import { checkDirectoryFlag, namedDirectory } from '../cli/base/cluster-command.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
-import { networkFlags, networkOf } from '../cli/base/network-flags.ts';
+import { networkFlags, networkOf } from '../features/hosts/cli/network-flags.ts';
 import { newPlacementOf, placementFlags } from '../cli/base/placement-flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { clusterModeFlag } from '../features/redis/cli/gateway-flags.ts';

@@ -14,7 +14,7 @@ import { counted } from '../cli/terminal/counted.ts';
 import { indexFlag } from '../cli/base/flags.ts';
 import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
 import { momentFlags, momentOf, type MomentFlags } from '../features/backup/cli/moment-flags.ts';
-import { networkFlags, networkOf } from '../cli/base/network-flags.ts';
+import { networkFlags, networkOf } from '../features/hosts/cli/network-flags.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { openRestoreSource, sourceEndToJson } from '../features/backup/cli/restore-source.ts';
 import { noteAgeing } from '../features/backup/cli/render-ageing.ts';

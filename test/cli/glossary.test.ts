@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { drawCluster } from '../../src/cli/views/draw-cluster.ts';
 import { findEntry, readGlossary, toLookupKey } from '../../src/cli/glossary.ts';
-import { detailTable } from '../../src/cli/views/render-status.ts';
+import { detailTable } from '../../src/features/monitor/cli/render-status.ts';
 import { SCREEN_WIDTH } from '../../src/cli/terminal/wrap-text.ts';
 import { isErrorId } from '../../src/core/base/errors.ts';
 import { WAITS_FOR } from '../../src/core/log/omnipaxos/model/waits-for.ts';

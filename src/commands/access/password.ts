@@ -2,7 +2,7 @@ import { string as argument } from '@oclif/core/args';
 import { boolean, option, string } from '@oclif/core/flags';
 import { advice, omnikv } from '../../core/base/advice/index.ts';
 import { indexFlag, timeoutFlag } from '../../cli/base/flags.ts';
-import { prefixFlag, prefixLimitOf } from '../../cli/base/prefix-flag.ts';
+import { prefixFlag, prefixLimitOf } from '../../features/hosts/cli/prefix-flag.ts';
 import { usageError } from '../../cli/base/to-omnikv-error.ts';
 import { gatewayUrlOf, requirePasswords } from '../../features/redis/cli/gateway-port.ts';
 import { readFlagText } from '../../cli/operations/read-input.ts';

@@ -16,7 +16,7 @@ import {
   noteVerifiedGateways,
   verifiedGateways,
 } from '../../features/hosts/cli/render-authority.ts';
-import { noteRetiringAfterSwitch } from '../../features/backup/cli/render-retiring.ts';
+import { noteRetiringAfterSwitch } from '../../features/hosts/cli/render-retiring.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { workingDirectory } from '../../core/base/platform/surroundings.ts';
 import type { PublicAuthority } from '../../core/store/kv/model/authority.ts';

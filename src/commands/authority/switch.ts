@@ -8,7 +8,7 @@ import type { StoreFlags } from '../../cli/operations/store-command.ts';
 import { ask, canAsk } from '../../cli/terminal/ask.ts';
 import { counted } from '../../cli/terminal/counted.ts';
 import { authorityToJson, nextRotationStep } from '../../features/hosts/cli/render-authority.ts';
-import { noteRetiringAfterSwitch } from '../../features/backup/cli/render-retiring.ts';
+import { noteRetiringAfterSwitch } from '../../features/hosts/cli/render-retiring.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import {
   awaitSwitchable,

@@ -2,7 +2,7 @@ import { string } from '@oclif/core/args';
 import { boolean } from '@oclif/core/flags';
 import { again } from '../../core/base/advice/index.ts';
 import { byDefault, durationFlag } from '../../cli/base/flags.ts';
-import { MemberCommand } from '../../cli/member-command.ts';
+import { MemberCommand } from '../../features/hosts/cli/member-command.ts';
 import { ask, canAsk } from '../../cli/terminal/ask.ts';
 import { describeAbandonment, renderAbandoned } from '../../cli/views/render-abandonment.ts';
 import { OmnikvError } from '../../core/base/errors.ts';

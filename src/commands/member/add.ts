@@ -1,6 +1,6 @@
 import { countFlag } from '../../cli/base/flags.ts';
 import { newPlacementOf, placementFlags } from '../../cli/base/placement-flags.ts';
-import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.ts';
+import { learnTimeoutFlag, MemberCommand } from '../../features/hosts/cli/member-command.ts';
 import { MAX_INIT_NODES } from '../../core/base/limits.ts';
 
 export default class MemberAdd extends MemberCommand {

@@ -1,5 +1,5 @@
 import { nodesArgument } from '../../cli/base/cluster-command.ts';
-import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.ts';
+import { learnTimeoutFlag, MemberCommand } from '../../features/hosts/cli/member-command.ts';
 
 export default class MemberRemove extends MemberCommand {
   static override summary = 'Remove nodes permanently while clients work.';

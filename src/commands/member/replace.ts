@@ -1,6 +1,6 @@
 import { omnikv } from '../../core/base/advice/index.ts';
 import { nodesArgument } from '../../cli/base/cluster-command.ts';
-import { learnTimeoutFlag, MemberCommand } from '../../cli/member-command.ts';
+import { learnTimeoutFlag, MemberCommand } from '../../features/hosts/cli/member-command.ts';
 import { renderInvitation } from '../../features/hosts/cli/render-access.ts';
 import { createInvitation, describeReplacedHost, hostsOf } from '../../core/admin/index.ts';
 import type { ReachedCluster } from '../../core/cluster/index.ts';

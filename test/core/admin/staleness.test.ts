@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { statusNotes } from '../../../src/cli/views/render-status.ts';
+import { statusNotes } from '../../../src/features/monitor/cli/render-status.ts';
 import { archiveLines } from '../../../src/core/admin/index.ts';
 import { findingsOf } from '../../../src/features/monitor/findings/findings.ts';
 import { statusToJson } from '../../../src/features/monitor/findings/status-json.ts';

@@ -8,7 +8,7 @@ import type { RestoreReport } from '../snapshots/index.ts';
 import type { Proposal, Rehearsal, RescueRecord, Restored, Sources } from '../rescue/index.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
-import { joinAgain } from '../../../cli/views/lost-hosts.ts';
+import { joinAgain } from './lost-hosts.ts';
 import { printSteps, renderSteps, type RecoveryStep } from './recovery-steps.ts';
 import { describeAbandonment } from '../../../cli/views/render-abandonment.ts';
 import { noteAgeing } from './render-ageing.ts';

@@ -12,7 +12,7 @@ import { describeGateway } from '../../../core/admin/status/gateway-overview.ts'
 import { counted } from '../../../cli/terminal/counted.ts';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.ts';
 import { drawCluster, hasOddLink } from '../../../cli/views/draw-cluster.ts';
-import { busyClientLines } from '../../../cli/views/draw-busy-clients.ts';
+import { busyClientLines } from './draw-busy-clients.ts';
 import { workloadLines } from '../../queues/cli/render-workload.ts';
 import { formatDuration, printable } from '../../../core/base/text.ts';
 import type { Drawing } from '../../../cli/terminal/output.ts';

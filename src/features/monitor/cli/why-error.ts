@@ -5,7 +5,7 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import { adviceIn, blockedWritesError, hasRetired, withImpact } from '../findings/findings.ts';
 import { checkHosts } from '../findings/readings/members.ts';
 import type { ClusterExplanation } from '../findings/explain-cluster.ts';
-import { lostMajority } from '../../../cli/views/render-status.ts';
+import { lostMajority } from './render-status.ts';
 import { commandsOf } from './render-why.ts';
 
 const MOVED =

@@ -15,7 +15,7 @@ import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/n
 import { gatewayConfigOf } from './gateway-flags.ts';
 import { renderGatewayStart } from './redis-gateway.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
-import { howToConnect } from '../../../cli/views/connect-line.ts';
+import { howToConnect } from './connect-line.ts';
 
 /** Throws `OMNIKV_USAGE`, or `OMNIKV_INVALID_CONFIG` for `--no-password` beyond loopback. */
 export function wantedPortOf(flags: { readonly redis: string | undefined }): WantedPort {

@@ -18,7 +18,7 @@ import { KeyTally } from '../import/index.ts';
 import { clusterExchange, DatabaseReader, RejectionError } from '../../redis/key-readers/index.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 import { listKeys } from './render-import.ts';
-import type { BatchObserver } from '../../../cli/operations/batch-command.ts';
+import type { BatchObserver } from './batch-command.ts';
 import type { Outcome } from '../../../cli/operations/operation-outcome.ts';
 import type { KeyOperation } from '../../../cli/verbs/index.ts';
 import { parseOperationLine, type ParsedOperation } from '../../../cli/verbs/operation-line.ts';

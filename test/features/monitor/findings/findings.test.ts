@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 
 import { describe, expect, it } from 'vitest';
 
-import { healthError } from '../../../../src/cli/views/render-status.ts';
+import { healthError } from '../../../../src/features/monitor/cli/render-status.ts';
 import { renderWhy } from '../../../../src/features/monitor/cli/render-why.ts';
 import { partsOf, renderAll } from '../../../../src/core/base/advice/index.ts';
 import { warningOf, type NodeCondition } from '../../../../src/core/store/wire/node-conditions.ts';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { busyClientLines } from '../../../../src/cli/views/draw-busy-clients.ts';
+import { busyClientLines } from '../../../../src/features/monitor/cli/draw-busy-clients.ts';
 import type { ClientTraffic } from '../../../../src/core/store/wire/client-traffic.ts';
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
 import { busyClientsOf } from '../../../../src/core/admin/status/busy-clients.ts';

@@ -9,12 +9,12 @@ import {
   omnikv,
   type Action,
   type HostAddress,
-} from '../../core/base/advice/index.ts';
-import { formatEndpoint, readTcpEndpoint } from '../../core/base/endpoint.ts';
-import { defaultListen } from '../../features/hosts/founding/index.ts';
-import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../../features/monitor/findings/explain-cluster.ts';
-import type { RecoveryStep } from '../../features/backup/cli/recovery-steps.ts';
+} from '../../../core/base/advice/index.ts';
+import { formatEndpoint, readTcpEndpoint } from '../../../core/base/endpoint.ts';
+import { defaultListen } from '../../hosts/founding/index.ts';
+import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
+import type { ClusterExplanation } from '../../monitor/findings/explain-cluster.ts';
+import type { RecoveryStep } from './recovery-steps.ts';
 
 interface Host extends HostAddress {
   readonly pid: number;

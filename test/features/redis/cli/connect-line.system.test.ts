@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, expect, it } from 'vitest';
 
-import { howToConnect } from '../../../src/cli/views/connect-line.ts';
-import { tcpEndpoint } from '../../../src/core/base/endpoint.ts';
+import { howToConnect } from '../../../../src/features/redis/cli/connect-line.ts';
+import { tcpEndpoint } from '../../../../src/core/base/endpoint.ts';
 
 const AWKWARD = 'q8/Z+k=@:#?%41 &$HOME`id`*\'"\\é';
 const directory = mkdtempSync(join(tmpdir(), "omnikv it's "));

@@ -3,10 +3,10 @@
 import { readFileSync, statSync } from 'node:fs';
 import { relative } from 'node:path';
 
-import { formatEndpoint } from '../../core/base/endpoint.ts';
-import { printable, shellQuote } from '../../core/base/text.ts';
-import { workingDirectory } from '../../core/base/platform/surroundings.ts';
-import type { ConfiguredPort } from '../../features/redis/cluster/port-setup.ts';
+import { formatEndpoint } from '../../../core/base/endpoint.ts';
+import { printable, shellQuote } from '../../../core/base/text.ts';
+import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
+import type { ConfiguredPort } from '../cluster/port-setup.ts';
 
 const VARIABLE = 'OMNIKV_REDIS_PASSWORD';
 /** The characters that every client reads from a URL as they are. */

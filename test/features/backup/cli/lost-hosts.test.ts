@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 
-import { joinAgain, stepsForLostHosts } from '../../../src/cli/views/lost-hosts.ts';
-import { renderSteps } from '../../../src/features/backup/cli/recovery-steps.ts';
+import { joinAgain, stepsForLostHosts } from '../../../../src/features/backup/cli/lost-hosts.ts';
+import { renderSteps } from '../../../../src/features/backup/cli/recovery-steps.ts';
 import {
   renderLines,
   SHELL,
   SUPERVISORS,
   type Supervision,
-} from '../../../src/core/base/advice/index.ts';
-import type { ClusterExplanation } from '../../../src/features/monitor/findings/explain-cluster.ts';
+} from '../../../../src/core/base/advice/index.ts';
+import type { ClusterExplanation } from '../../../../src/features/monitor/findings/explain-cluster.ts';
 
 /** The steps for a stuck cluster whose node 1 is on this host. */
 function stepsFor(states: string, supervisor?: Supervision['supervisor'], newestPid?: number) {

@@ -1,12 +1,12 @@
 /** Deleting more keys than fit in one request, and the error when that fails partway. */
 
 import { describe, expect, it } from 'vitest';
-import { deleteKeys, keysWithPrefix, readKeys } from '../../../src/cli/operations/delete-keys.ts';
-import type { Client, Request } from '../../../src/core/client/client.ts';
-import { UnknownOutcomeError } from '../../../src/core/base/errors.ts';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../src/core/base/limits.ts';
-import { LocalRedis } from '../../features/redis/engine/local-redis.ts';
-import { localClient } from '../../features/redis/key-readers/local-client.ts';
+import { deleteKeys, keysWithPrefix, readKeys } from '../../../../src/features/redis/cli/delete-keys.ts';
+import type { Client, Request } from '../../../../src/core/client/client.ts';
+import { UnknownOutcomeError } from '../../../../src/core/base/errors.ts';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../../src/core/base/limits.ts';
+import { LocalRedis } from '../engine/local-redis.ts';
+import { localClient } from '../key-readers/local-client.ts';
 
 const options = { deadlineMs: 1_000 };
 const many = Array.from({ length: 2 * MAX_KEYS_PER_DELETE + 3 }, (_, at) => `key ${at}`);

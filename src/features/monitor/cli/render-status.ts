@@ -4,19 +4,19 @@
  * The exit status reflects health: 0 healthy, 3 degraded, 69 no quorum, 1 states differ.
  */
 
-import { omnikv, type Advice } from '../../core/base/advice/index.ts';
-import { OmnikvError } from '../../core/base/errors.ts';
-import { formatDuration, shellQuote } from '../../core/base/text.ts';
-import type { DirectedFault } from '../../core/store/wire/link-fault.ts';
-import { formatDiskSpace } from '../../core/admin/diagnosis/describe-diagnosis.ts';
-import { lostHalfOf, type LostHalf } from '../../core/admin/diagnosis/lost-half.ts';
-import { adviceIn, withImpact, type Finding } from '../../features/monitor/findings/findings.ts';
-import type { ClusterStatus } from '../../core/admin/index.ts';
-import { silentLeaders } from '../../core/admin/nodes/find-leader.ts';
-import { describeDifference } from '../../core/admin/status/compare-states.ts';
-import { describeEviction, describeUsage, storeOf } from '../../core/admin/status/store-usage.ts';
-import { counted } from '../terminal/counted.ts';
-import { renderTable } from '../terminal/output.ts';
+import { omnikv, type Advice } from '../../../core/base/advice/index.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { formatDuration, shellQuote } from '../../../core/base/text.ts';
+import type { DirectedFault } from '../../../core/store/wire/link-fault.ts';
+import { formatDiskSpace } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
+import { lostHalfOf, type LostHalf } from '../../../core/admin/diagnosis/lost-half.ts';
+import { adviceIn, withImpact, type Finding } from '../findings/findings.ts';
+import type { ClusterStatus } from '../../../core/admin/index.ts';
+import { silentLeaders } from '../../../core/admin/nodes/find-leader.ts';
+import { describeDifference } from '../../../core/admin/status/compare-states.ts';
+import { describeEviction, describeUsage, storeOf } from '../../../core/admin/status/store-usage.ts';
+import { counted } from '../../../cli/terminal/counted.ts';
+import { renderTable } from '../../../cli/terminal/output.ts';
 
 const DETAIL_HEADER = ['NODE', 'PROCESS', 'UPTIME', 'RELEASE', 'BALLOT', 'DISK'] as const;
 

@@ -2,15 +2,15 @@
 
 import { expect, it } from 'vitest';
 
-import { stepsInsteadOfRestore } from '../../../src/cli/views/lost-half.ts';
-import { renderSteps } from '../../../src/features/backup/cli/recovery-steps.ts';
-import { SHELL } from '../../../src/core/base/advice/index.ts';
-import type { LinkStatus, NodeStatus } from '../../../src/core/store/wire/node-status.ts';
-import { failedDialsOf } from '../../../src/core/admin/diagnosis/connections.ts';
-import { lostHalfOf } from '../../../src/core/admin/diagnosis/lost-half.ts';
-import type { ClusterExplanation } from '../../../src/features/monitor/findings/explain-cluster.ts';
-import type { ClusterStatus } from '../../../src/core/admin/index.ts';
-import { configurationOf } from '../../support/abandonment.ts';
+import { stepsInsteadOfRestore } from '../../../../src/features/monitor/cli/lost-half.ts';
+import { renderSteps } from '../../../../src/features/backup/cli/recovery-steps.ts';
+import { SHELL } from '../../../../src/core/base/advice/index.ts';
+import type { LinkStatus, NodeStatus } from '../../../../src/core/store/wire/node-status.ts';
+import { failedDialsOf } from '../../../../src/core/admin/diagnosis/connections.ts';
+import { lostHalfOf } from '../../../../src/core/admin/diagnosis/lost-half.ts';
+import type { ClusterExplanation } from '../../../../src/features/monitor/findings/explain-cluster.ts';
+import type { ClusterStatus } from '../../../../src/core/admin/index.ts';
+import { configurationOf } from '../../../support/abandonment.ts';
 
 /** What `why` adds for nodes in these states, if the running ones report `link` for all others. */
 function adviceFor(states: string, link: Partial<LinkStatus> = { absentForMs: 30_000 }) {

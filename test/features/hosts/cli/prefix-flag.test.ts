@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { prefixLimitOf } from '../../src/cli/base/prefix-flag.ts';
-import type { Output } from '../../src/cli/terminal/output.ts';
+import { prefixLimitOf } from '../../../../src/features/hosts/cli/prefix-flag.ts';
+import type { Output } from '../../../../src/cli/terminal/output.ts';
 
 function parse(given: string[] | undefined) {
   const warnings: string[] = [];

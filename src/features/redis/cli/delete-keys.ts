@@ -5,10 +5,10 @@
  * deleted.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.ts';
-import { checkKey, expectReply, scanAll, scanPages, type Client } from '../../core/client/index.ts';
-import { bytesOfText, type ByteString } from '../../core/base/codec/byte-string.ts';
-import { nativeKeyOf } from '../../core/store/kv/redis/native-keys.ts';
+import { advice, omnikv } from '../../../core/base/advice/index.ts';
+import { checkKey, expectReply, scanAll, scanPages, type Client } from '../../../core/client/index.ts';
+import { bytesOfText, type ByteString } from '../../../core/base/codec/byte-string.ts';
+import { nativeKeyOf } from '../../../core/store/kv/redis/native-keys.ts';
 import {
   clusterExchange,
   DatabaseReader,
@@ -18,12 +18,12 @@ import {
   runWrites,
   scanKeys,
   unitOf,
-} from '../../features/redis/key-readers/index.ts';
-import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../core/base/errors.ts';
-import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../core/base/limits.ts';
-import { readLines, type ReadLinesOptions } from './line-reader.ts';
-import { quoteForMessage } from '../terminal/output.ts';
-import { scanKey, scanLine } from '../terminal/render-value.ts';
+} from '../key-readers/index.ts';
+import { OmnikvError, reasonOf, UnknownOutcomeError } from '../../../core/base/errors.ts';
+import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../core/base/limits.ts';
+import { readLines, type ReadLinesOptions } from '../../../cli/operations/line-reader.ts';
+import { quoteForMessage } from '../../../cli/terminal/output.ts';
+import { scanKey, scanLine } from '../../../cli/terminal/render-value.ts';
 
 /** A name that a native request cannot carry is given as bytes. */
 type Name = string | { readonly bytes: ByteString };

@@ -1,7 +1,7 @@
 /** The flags with which `init`, `join` and `restore` give new nodes a port. */
 
 import { string } from '@oclif/core/flags';
-import { parseNetwork, type NetworkConfig } from '../../core/config/network-config.ts';
+import { parseNetwork, type NetworkConfig } from '../../../core/config/network-config.ts';
 
 export function networkFlags(
   description = 'accept TLS connections from other hosts; each further node gets the next port',

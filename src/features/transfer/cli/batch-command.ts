@@ -7,26 +7,26 @@
  * the others are reported as not sent.
  */
 
-import { advice, omnikv } from '../../core/base/advice/index.ts';
-import { OmnikvError } from '../../core/base/errors.ts';
-import { readFromStart, rejectOtherKind, type Input } from '../../core/files/index.ts';
+import { advice, omnikv } from '../../../core/base/advice/index.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { readFromStart, rejectOtherKind, type Input } from '../../../core/files/index.ts';
 import {
   cutExportError,
   describeShortfall,
   type Shortfall,
-} from '../../features/transfer/formats/export-fields.ts';
-import { MAX_CLIENT_SESSIONS } from '../../core/base/limits.ts';
-import { countFlag, longTimeoutFlag } from '../base/flags.ts';
-import { parseOperationLine, type ParsedOperation } from '../verbs/operation-line.ts';
+} from '../formats/export-fields.ts';
+import { MAX_CLIENT_SESSIONS } from '../../../core/base/limits.ts';
+import { countFlag, longTimeoutFlag } from '../../../cli/base/flags.ts';
+import { parseOperationLine, type ParsedOperation } from '../../../cli/verbs/operation-line.ts';
 import { BatchRun, type BatchLine } from './batch-run.ts';
-import { ExportedPuts } from '../../features/transfer/cli/exported-puts.ts';
-import { MAX_LINE_BYTES, readLines } from './line-reader.ts';
-import type { Client } from '../../core/client/index.ts';
-import type { KeyOperation } from '../verbs/index.ts';
-import { runOperation, type Outcome } from './operation-outcome.ts';
-import { ScanCheck } from '../../features/transfer/cli/skipped-keys.ts';
-import { StoreCommand, type StoreFlags } from './store-command.ts';
-import { ExportedLines, openUncutExport } from '../../features/transfer/cli/whole-export.ts';
+import { ExportedPuts } from './exported-puts.ts';
+import { MAX_LINE_BYTES, readLines } from '../../../cli/operations/line-reader.ts';
+import type { Client } from '../../../core/client/index.ts';
+import type { KeyOperation } from '../../../cli/verbs/index.ts';
+import { runOperation, type Outcome } from '../../../cli/operations/operation-outcome.ts';
+import { ScanCheck } from './skipped-keys.ts';
+import { StoreCommand, type StoreFlags } from '../../../cli/operations/store-command.ts';
+import { ExportedLines, openUncutExport } from './export-lines.ts';
 
 export interface BatchFlags extends StoreFlags {
   readonly concurrency: number;

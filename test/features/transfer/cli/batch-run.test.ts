@@ -2,14 +2,14 @@
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BatchRun } from '../../../src/cli/operations/batch-run.ts';
-import type { BatchLine } from '../../../src/cli/operations/batch-run.ts';
-import { readLines } from '../../../src/cli/operations/line-reader.ts';
-import { keysOf } from '../../../src/cli/verbs/index.ts';
-import type { KeyOperation } from '../../../src/cli/verbs/index.ts';
-import { parseOperationLine } from '../../../src/cli/verbs/operation-line.ts';
-import type { Outcome } from '../../../src/cli/operations/operation-outcome.ts';
-import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import { BatchRun } from '../../../../src/features/transfer/cli/batch-run.ts';
+import type { BatchLine } from '../../../../src/features/transfer/cli/batch-run.ts';
+import { readLines } from '../../../../src/cli/operations/line-reader.ts';
+import { keysOf } from '../../../../src/cli/verbs/index.ts';
+import type { KeyOperation } from '../../../../src/cli/verbs/index.ts';
+import { parseOperationLine } from '../../../../src/cli/verbs/operation-line.ts';
+import type { Outcome } from '../../../../src/cli/operations/operation-outcome.ts';
+import { OmnikvError, UnknownOutcomeError } from '../../../../src/core/base/errors.ts';
 
 const DONE: Outcome = { kind: 'ok', answer: { json: { version: 1 } } };
 const UNKNOWN: Outcome = { kind: 'unknown', error: new UnknownOutcomeError('?'), facts: {} };

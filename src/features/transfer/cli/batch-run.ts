@@ -9,17 +9,17 @@
  * results are all bounded (R1), which applies backpressure to the input.
  */
 
-import { EXIT, OmnikvError } from '../../core/base/errors.ts';
-import { valueSizeBytes } from '../../core/store/kv/model/value.ts';
-import { MAX_VALUE_BYTES } from '../../core/base/limits.ts';
-import type { ParsedOperation } from '../verbs/operation-line.ts';
-import { outcomeToJson } from './operation-outcome.ts';
-import type { Outcome } from './operation-outcome.ts';
-import { OutcomeTally } from './outcome-tally.ts';
-import { toJson } from '../terminal/output.ts';
-import type { JsonObject } from '../terminal/output.ts';
-import { keysOf, verbOf, type KeyOperation } from '../verbs/index.ts';
-import type { Answer } from '../syntax/verb.ts';
+import { EXIT, OmnikvError } from '../../../core/base/errors.ts';
+import { valueSizeBytes } from '../../../core/store/kv/model/value.ts';
+import { MAX_VALUE_BYTES } from '../../../core/base/limits.ts';
+import type { ParsedOperation } from '../../../cli/verbs/operation-line.ts';
+import { outcomeToJson } from '../../../cli/operations/operation-outcome.ts';
+import type { Outcome } from '../../../cli/operations/operation-outcome.ts';
+import { OutcomeTally } from '../../../cli/operations/outcome-tally.ts';
+import { toJson } from '../../../cli/terminal/output.ts';
+import type { JsonObject } from '../../../cli/terminal/output.ts';
+import { keysOf, verbOf, type KeyOperation } from '../../../cli/verbs/index.ts';
+import type { Answer } from '../../../cli/syntax/verb.ts';
 
 export interface BatchLine {
   readonly line: number;

@@ -1,7 +1,7 @@
 /** The table of the busiest Redis clients in `omnikv top`. */
 
-import { formatByteRate, formatConnection, printableLine } from '../../core/base/text.ts';
-import type { ClusterOverview } from '../../core/admin/status/cluster-overview.ts';
+import { formatByteRate, formatConnection, printableLine } from '../../../core/base/text.ts';
+import type { ClusterOverview } from '../../../core/admin/status/cluster-overview.ts';
 
 const HEADINGS = [
   'busiest clients',

@@ -1,20 +1,20 @@
 /** The base class of the commands that change the cluster's membership. */
 
-import { advice, omnikv, type Advice } from '../core/base/advice/index.ts';
-import { changeMembers, hostsOf, nodesWithHosts, readRetiring } from '../core/admin/index.ts';
-import { readAuthorityOverview } from '../features/hosts/admin/rotate-authority.ts';
+import { advice, omnikv, type Advice } from '../../../core/base/advice/index.ts';
+import { changeMembers, hostsOf, nodesWithHosts, readRetiring } from '../../../core/admin/index.ts';
+import { readAuthorityOverview } from '../admin/rotate-authority.ts';
 import {
   isRemote,
   localProvisioner,
   NO_PROVISIONER,
   type ReachedCluster,
-} from '../core/cluster/index.ts';
-import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../core/base/limits.ts';
-import type { Placement } from '../core/config/placement.ts';
-import { ClusterCommand } from './base/cluster-command.ts';
-import { byDefault, durationFlag } from './base/flags.ts';
-import { renderMembers } from './views/render-members.ts';
-import { warnIfRetiringEnds } from '../features/backup/cli/render-retiring.ts';
+} from '../../../core/cluster/index.ts';
+import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../../core/base/limits.ts';
+import type { Placement } from '../../../core/config/placement.ts';
+import { ClusterCommand } from '../../../cli/base/cluster-command.ts';
+import { byDefault, durationFlag } from '../../../cli/base/flags.ts';
+import { renderMembers } from '../../../cli/views/render-members.ts';
+import { warnIfRetiringEnds } from './render-retiring.ts';
 
 export function learnTimeoutFlag() {
   const description = 'how long a change of members may take, with any copying of data';

@@ -1,10 +1,10 @@
 /** The flag `--prefix` of the commands that create a credential or a Redis user. */
 
 import { string } from '@oclif/core/flags';
-import { limitedTo, type PrefixLimit } from '../../core/store/kv/model/access.ts';
-import { withoutOverlaps } from '../../core/store/kv/model/prefixes.ts';
-import type { Output } from '../terminal/output.ts';
-import { usageError } from './to-omnikv-error.ts';
+import { limitedTo, type PrefixLimit } from '../../../core/store/kv/model/access.ts';
+import { withoutOverlaps } from '../../../core/store/kv/model/prefixes.ts';
+import type { Output } from '../../../cli/terminal/output.ts';
+import { usageError } from '../../../cli/base/to-omnikv-error.ts';
 
 export function prefixFlag(description: string) {
   return string({

@@ -1,9 +1,9 @@
 /** The steps that `why` prints if missing members seem lost, and a restore is not the answer. */
 
-import { advice, elsewhere, omnikv } from '../../core/base/advice/index.ts';
-import { nodeList } from '../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../../features/monitor/findings/explain-cluster.ts';
-import type { RecoveryStep } from '../../features/backup/cli/recovery-steps.ts';
+import { advice, elsewhere, omnikv } from '../../../core/base/advice/index.ts';
+import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
+import type { ClusterExplanation } from '../findings/explain-cluster.ts';
+import type { RecoveryStep } from '../../backup/cli/recovery-steps.ts';
 
 /**
  * Returns undefined if no such step applies. A node that answers at a missing member's address may
