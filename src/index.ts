@@ -45,11 +45,11 @@ export {
 } from './features/machine/state/machine.ts';
 export {
   OmniPaxos,
-  OmniPaxosConfig,
   type BuildOptions,
   type NamedOmniPaxos,
   type ServerOptions,
 } from './core/log/library/omnipaxos.ts';
+export { OmniPaxosConfig } from './omnipaxos-config.ts';
 export type { RescueOptions } from './core/log/library/rescue.ts';
 export {
   describeError,

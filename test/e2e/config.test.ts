@@ -4,7 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { parse } from '@iarna/toml';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { CONFIG_FIELDS } from '../../src/core/log/config/config-fields.ts';
+import { serverFields } from '../../src/core/config/server-settings.ts';
+import { PROTOCOL_FIELDS } from '../../src/core/log/config/config-fields.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 async function created(nodeCount: number, ...flags: string[]): Promise<TempCluster> {
@@ -41,7 +42,8 @@ it.each([
   if (text !== undefined) writeFileSync(path, text);
   const shown = await cluster.ok('config');
   expect(parse(shown)).toMatchObject(expected);
-  for (const { key } of CONFIG_FIELDS.filter((field) => !['peers', 'nodes'].includes(field.key)))
+  const fields = [...PROTOCOL_FIELDS, ...serverFields().fields];
+  for (const { key } of fields.filter((field) => !['peers', 'nodes'].includes(field.key)))
     expect(shown).toMatch(new RegExp(`^${key} = |^# ${key} is not set`, 'm'));
   writeFileSync(path, shown);
   expect(await cluster.ok('config')).toBe(shown);

@@ -18,6 +18,7 @@ import { parseNetwork, type NetworkConfig } from './network-config.ts';
 import { OmniPaxosConfig } from '../log/config/omnipaxos-config.ts';
 import { findLoggerFile } from '../log/config/logger-file.ts';
 import { priorityIn, type PlacementFlags } from './placement.ts';
+import { serverFields, type ServerOptions } from './server-settings.ts';
 import type { TomlDocument } from '../base/settings/toml-document.ts';
 
 export interface NodeConfig {
@@ -74,24 +75,25 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
   const name = `config/node${pid}.toml`;
   const ifMissing = advice`Restore the file. If it is lost, start only the other nodes, and replace this one: ${replaceNodes(pid)}.`;
   const path = layout.nodeConfigFile(pid);
-  const file = readConfigFile({ fileSystem, path, name, ifMissing });
+  const file = readConfigFile({ fileSystem, path, name, ifMissing }, serverFields());
+  const server: ServerOptions = file.server;
   const omniPaxos = new OmniPaxosConfig(file.options);
   if (omniPaxos.pid !== pid) throwPidMismatch(file.document, pid, omniPaxos.pid);
-  const { listen, advertise, httpListen } = file.server;
+  const { listen, advertise, httpListen } = server;
   const settings = {
-    tickMs: file.server.tickMs ?? TICK_MS,
-    segmentBytes: file.server.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
-    sync: file.server.sync ?? 'always',
+    tickMs: server.tickMs ?? TICK_MS,
+    segmentBytes: server.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
+    sync: server.sync ?? 'always',
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
-    showsQueueNames: file.server.queueNames === true || undefined,
-    redisWorkLimit: file.server.redisWorkLimit,
-    keptLogBytes: file.server.keepForArchiveBytes,
-    keepForUndoMs: file.server.keepForUndoMs,
-    keepForUndoBytes: file.server.keepForUndoBytes,
+    showsQueueNames: server.queueNames === true || undefined,
+    redisWorkLimit: server.redisWorkLimit,
+    keptLogBytes: server.keepForArchiveBytes,
+    keepForUndoMs: server.keepForUndoMs,
+    keepForUndoBytes: server.keepForUndoBytes,
     // An absent value leaves the digest as earlier releases compute it.
-    countsDowntime: file.server.countDowntime === false ? false : undefined,
-    zone: file.server.zone === '' ? undefined : file.server.zone,
+    countsDowntime: server.countDowntime === false ? false : undefined,
+    zone: server.zone === '' ? undefined : server.zone,
   } as const;
   const loggerFilePath = omniPaxos.loggerFilePath ?? `logs/node${pid}.log`;
   const zone = placement.zone ?? settings.zone;
@@ -102,7 +104,7 @@ export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
     zone,
     leaderZone: placement.leaderZone,
     // This setting is not part of the digest, because it does not affect a running node.
-    isNetworkDiskAllowed: file.server.allowNetworkDisk ?? false,
+    isNetworkDiskAllowed: server.allowNetworkDisk ?? false,
     loggerFile: findLoggerFile(loggerFilePath, { ...options, directory: layout.directory }),
     digest: digestOf(omniPaxos, { ...settings, loggerFilePath }),
   };

@@ -7,13 +7,14 @@ import {
   DEFAULT_REDIS_WORK_LIMIT,
 } from '../base/limits.ts';
 import {
-  CONFIG_FIELDS,
   NESTED_TABLES,
+  PROTOCOL_FIELDS,
   tablesOf,
   tablesOfField,
 } from '../log/config/config-fields.ts';
-import type { OmniPaxosConfigOptions, ServerOptions } from '../log/config/config-options.ts';
+import type { OmniPaxosConfigOptions } from '../log/config/config-options.ts';
 import { loadNodeConfig, type LoadNodeConfigOptions, type NodeConfig } from './node-config.ts';
+import { serverFields, type ServerOptions } from './server-settings.ts';
 import { readTomlDocument } from '../base/settings/toml-document.ts';
 
 export type SettingValue =
@@ -39,13 +40,14 @@ export function listNodeSettings(options: LoadNodeConfigOptions): readonly Setti
   const values = valuesOf(loadNodeConfig(options));
   const { root } = readTomlDocument({ fileSystem, path: layout.nodeConfigFile(pid) });
   const style = NESTED_TABLES.some((table) => root.has(table)) ? 'nested' : 'flat';
-  const settings = CONFIG_FIELDS.flatMap((field) => {
+  const fields = [...PROTOCOL_FIELDS, ...serverFields().fields];
+  const settings = fields.flatMap((field) => {
     // A key that has two places is shown where the file has it, or else where `init` writes it.
     const table = root.has(field.key) ? '' : tablesOfField(field, style).at(-1);
     if (table === undefined) return [];
     return { table, key: field.key, value: values[field.option as Option] };
   });
-  return ['', ...tablesOf(style)].flatMap((table) =>
+  return ['', ...tablesOf(fields, style)].flatMap((table) =>
     settings.filter((setting) => setting.table === table),
   );
 }

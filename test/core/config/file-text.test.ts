@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { readClusterConfig } from '../../../src/core/config/cluster-config.ts';
 import { readConfigFile } from '../../../src/core/log/config/config-file.ts';
 import { encodeLinksFile, parseLinksFile } from '../../../src/core/config/links-file.ts';
+import { serverFields } from '../../../src/core/config/server-settings.ts';
 import type { FileSystem } from '../../../src/core/base/platform/ports/index.ts';
 import { NO_FAULT } from '../../../src/core/store/wire/link-fault.ts';
 
@@ -45,7 +46,8 @@ function diskWith(bytes: Uint8Array): FileSystem {
 }
 
 function optionsIn(bytes: Uint8Array): unknown {
-  const { options, server } = readConfigFile({ fileSystem: diskWith(bytes), path: 'node1.toml' });
+  const file = { fileSystem: diskWith(bytes), path: 'node1.toml' };
+  const { options, server } = readConfigFile(file, serverFields());
   return { options, server };
 }
 

@@ -9,7 +9,7 @@ import { readClusterConfig } from '../../../src/core/config/cluster-config.ts';
 import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
 import { nextNetwork, parseNetwork } from '../../../src/core/config/network-config.ts';
 import { loadNodeConfig, type NodeConfig } from '../../../src/core/config/node-config.ts';
-import { OmniPaxosConfig } from '../../../src/core/log/config/omnipaxos-config.ts';
+import { OmniPaxosConfig } from '../../../src/omnipaxos-config.ts';
 import type { PlacementFlags } from '../../../src/core/config/placement.ts';
 import { renderClusterFile, renderNodeFile } from '../../../src/core/config/templates.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';

@@ -1,27 +1,17 @@
 /**
- * The settings of a node: their keys, their TOML tables and their allowed values.
+ * The settings of the protocol: their keys, their TOML tables and their allowed values.
  *
  * Two layouts are supported, both from the Rust crate `omnipaxos`. In the flat layout of version
  * 0.1, all protocol keys are at the top level; the timing and protocol keys may instead be in
  * `[timing]` and `[protocol]`, as `init` writes them. The nested layout of version 0.2 uses
- * `[cluster_config]` and `[server_config]`. The server's own settings (`[storage]`, `[network]`,
- * `[http]` and `tick_ms`) work with both.
+ * `[cluster_config]` and `[server_config]`.
  */
 
 import * as z from 'zod/mini';
 
-import {
-  MAX_PID,
-  MAX_REDIS_WORK_LIMIT,
-  REDIS_TRIAL_WORK,
-  MAX_KEEP_FOR_UNDO_MS,
-  MAX_SEGMENT_BYTES,
-  MIN_SEGMENT_BYTES,
-} from '../../base/limits.ts';
-import { ALLOWED_ZONE, isZoneName } from '../../base/zones.ts';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
-import { ALLOWED_HTTP_ADDRESS, parseHttpAddress } from '../../config/http-address.ts';
-import { PATH, SWITCH, textWhere, whole, type Settings } from '../../base/settings/setting.ts';
+import { MAX_PID } from '../../base/limits.ts';
+import { PATH, whole, type Settings } from '../../base/settings/setting.ts';
+import type { OmniPaxosConfigOptions } from './config-options.ts';
 
 export const NESTED_TABLES = ['cluster_config', 'server_config'] as const;
 
@@ -38,16 +28,13 @@ interface Placement {
 export type NodeSettings<Options> = Settings<Options, Placement>;
 
 export interface ConfigField extends Placement {
-  /** The option that the key sets: a field of `OmniPaxosConfigOptions` or `ServerOptions`. */
+  /** The option that the key sets, such as `batchSize`. */
   readonly option: string;
   readonly allowed: string;
 }
 
 const POSITIVE = whole(1, MAX_PID);
 const TICKS = whole(1, MAX_PID, 'ticks');
-const BYTES = whole(0, undefined, 'bytes');
-/** config-schema.ts checks `listen` and `advertise` together. */
-const ADDRESS = textWhere('"HOST", "HOST:PORT" or "[IPV6]:PORT"');
 
 function topKey(key: string, ...nested: readonly string[]): Placement {
   return { key, flat: [''], nested };
@@ -55,10 +42,6 @@ function topKey(key: string, ...nested: readonly string[]): Placement {
 
 function protocolKey(table: string, key: string, nested = 'server_config'): Placement {
   return { key, flat: ['', table], nested: [nested] };
-}
-
-function serverKey(table: string, key: string): Placement {
-  return { key, flat: [table], nested: [table] };
 }
 
 export const PROTOCOL_SETTINGS: NodeSettings<OmniPaxosConfigOptions> = {
@@ -88,40 +71,6 @@ export const PROTOCOL_SETTINGS: NodeSettings<OmniPaxosConfigOptions> = {
   bufferSize: { ...protocolKey('protocol', 'buffer_size'), ...POSITIVE },
 };
 
-export const SERVER_SETTINGS: NodeSettings<ServerOptions> = {
-  tickMs: { ...serverKey('timing', 'tick_ms'), ...whole(1, 60_000, 'milliseconds') },
-  countDowntime: { ...serverKey('timing', 'count_downtime'), ...SWITCH },
-  segmentBytes: {
-    ...serverKey('storage', 'segment_bytes'),
-    schema: z.int().check(z.gte(MIN_SEGMENT_BYTES), z.lte(MAX_SEGMENT_BYTES), z.multipleOf(8)),
-    allowed: `a multiple of 8 from ${MIN_SEGMENT_BYTES} to ${MAX_SEGMENT_BYTES}`,
-  },
-  sync: {
-    ...serverKey('storage', 'sync'),
-    schema: z.enum(['always', 'never']),
-    allowed: '"always" or "never"',
-  },
-  allowNetworkDisk: { ...serverKey('storage', 'allow_network_disk'), ...SWITCH },
-  keepForArchiveBytes: { ...serverKey('storage', 'keep_for_archive_bytes'), ...BYTES },
-  keepForUndoMs: { ...serverKey('storage', 'keep_for_undo_ms'), ...whole(0, MAX_KEEP_FOR_UNDO_MS) },
-  keepForUndoBytes: { ...serverKey('storage', 'keep_for_undo_bytes'), ...BYTES },
-  listen: { ...serverKey('network', 'listen'), ...ADDRESS },
-  advertise: { ...serverKey('network', 'advertise'), ...ADDRESS },
-  zone: {
-    ...serverKey('network', 'zone'),
-    ...textWhere(`${ALLOWED_ZONE}, or "" for none`, (text) => text === '' || isZoneName(text)),
-  },
-  httpListen: {
-    ...serverKey('http', 'listen'),
-    ...textWhere(ALLOWED_HTTP_ADDRESS, (text) => parseHttpAddress(text) !== undefined),
-  },
-  queueNames: { ...serverKey('http', 'queue_names'), ...SWITCH },
-  redisWorkLimit: {
-    ...serverKey('redis', 'work_limit'),
-    ...whole(REDIS_TRIAL_WORK, MAX_REDIS_WORK_LIMIT),
-  },
-};
-
 /** The nested layout has this key instead of `peers`, into which config-file.ts converts it. */
 const NODES: ConfigField = {
   key: 'nodes',
@@ -131,13 +80,16 @@ const NODES: ConfigField = {
   allowed: 'a list of all nodes, each once, including pid',
 };
 
-export const CONFIG_FIELDS: readonly ConfigField[] = Object.entries({
-  ...PROTOCOL_SETTINGS,
-  ...SERVER_SETTINGS,
-}).flatMap(([option, row]) => {
-  const field: ConfigField = { ...row, option };
-  return option === 'peers' ? [field, NODES] : field;
-});
+export const PROTOCOL_FIELDS = fieldsOf(PROTOCOL_SETTINGS).flatMap((field) =>
+  field.option === 'peers' ? [field, NODES] : field,
+);
+
+export function fieldsOf<Options>(settings: NodeSettings<Options>): readonly ConfigField[] {
+  return Object.entries<Omit<ConfigField, 'option'>>(settings).map(([option, row]) => ({
+    ...row,
+    option,
+  }));
+}
 
 /** The keys inside `flexible_quorum`. */
 export const QUORUM_KEYS = ['read_quorum_size', 'write_quorum_size'];
@@ -151,16 +103,7 @@ export function tablesOfField(field: ConfigField, layout: Layout): readonly stri
   return layout === 'flat' ? field.flat : field.nested;
 }
 
-/** Returns the keys that are allowed in a table of this layout. */
-export function fieldsIn(table: string, layout: Layout): readonly ConfigField[] {
-  return CONFIG_FIELDS.filter((field) => tablesOfField(field, layout).includes(table));
-}
-
-export function tablesOf(layout: Layout): readonly string[] {
-  const tables = CONFIG_FIELDS.flatMap((field) => tablesOfField(field, layout));
+export function tablesOf(fields: readonly ConfigField[], layout: Layout): readonly string[] {
+  const tables = fields.flatMap((field) => tablesOfField(field, layout));
   return [...new Set(tables)].filter((table) => table !== '');
-}
-
-export function fieldOfOption(option: string): ConfigField | undefined {
-  return CONFIG_FIELDS.find((field) => field.option === option);
 }

@@ -12,20 +12,18 @@
 
 import { configError, shown, type ConfigProblem } from '../../base/settings/config-problem.ts';
 import {
-  CONFIG_FIELDS,
-  fieldOfOption,
-  fieldsIn,
   tablesOfField,
   NESTED_TABLES,
   optionOf,
   QUORUM_KEYS,
-  SERVER_SETTINGS,
+  PROTOCOL_FIELDS,
+  PROTOCOL_SETTINGS,
   tablesOf,
   type ConfigField,
   type Layout,
 } from './config-fields.ts';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
-import { checkProtocolOptions, checkServerOptions, type OptionProblem } from './config-schema.ts';
+import type { OmniPaxosConfigOptions } from './config-options.ts';
+import { checkProtocolOptions, type OptionProblem } from './config-schema.ts';
 import { unknownKey } from '../../base/settings/setting.ts';
 import {
   readTomlDocument,
@@ -34,28 +32,40 @@ import {
   type TomlTable,
 } from '../../base/settings/toml-document.ts';
 
+/** The settings of the process that runs the protocol, which share the protocol's file. */
+export interface ServerFields {
+  readonly fields: readonly ConfigField[];
+  readonly check: (options: unknown) => readonly OptionProblem[];
+}
+
+/** For a file that holds only the protocol's settings. */
+export const NO_SERVER_FIELDS: ServerFields = { fields: [], check: () => [] };
+
 export interface ConfigFile {
   readonly options: OmniPaxosConfigOptions;
-  readonly server: ServerOptions;
+  /** The values of the `ServerFields` that the file sets, by option. */
+  readonly server: Readonly<Record<string, unknown>>;
   readonly document: TomlDocument;
 }
 
-export function readConfigFile(read: ReadTomlOptions): ConfigFile {
-  const document = readTomlDocument(read);
-  const reader = new ConfigFileReader(document);
-  return reader.read();
+export function readConfigFile(read: ReadTomlOptions, server: ServerFields): ConfigFile {
+  return new ConfigFileReader(readTomlDocument(read), server).read();
 }
 
 class ConfigFileReader {
   readonly #document: TomlDocument;
+  readonly #server: ServerFields;
+  readonly #fields: readonly ConfigField[];
   readonly #layout: Layout;
   readonly #problems: ConfigProblem[] = [];
   readonly #values = new Map<string, unknown>();
   /** The path of each option's key in the file. */
   readonly #places = new Map<string, readonly string[]>();
 
-  constructor(document: TomlDocument) {
+  constructor(document: TomlDocument, server: ServerFields) {
     this.#document = document;
+    this.#server = server;
+    this.#fields = [...PROTOCOL_FIELDS, ...server.fields];
     const isNested = NESTED_TABLES.some((table) => document.root.has(table));
     this.#layout = isNested ? 'nested' : 'flat';
   }
@@ -68,9 +78,9 @@ class ConfigFileReader {
     const protocol: Record<string, unknown> = {};
     const server: Record<string, unknown> = {};
     for (const [option, value] of this.#values) {
-      (option in SERVER_SETTINGS ? server : protocol)[option] = value;
+      (option in PROTOCOL_SETTINGS ? protocol : server)[option] = value;
     }
-    const found = [...checkProtocolOptions(protocol), ...checkServerOptions(server)];
+    const found = [...checkProtocolOptions(protocol), ...this.#server.check(server)];
     for (const problem of found) this.#problems.push(this.#describeProblem(problem));
     this.#throwProblems();
     return {
@@ -84,9 +94,10 @@ class ConfigFileReader {
     const prefix = table === '' ? [] : [table];
     for (const [key, value] of entries) {
       const path = [...prefix, key];
-      const field = fieldsIn(table, this.#layout).find((candidate) => candidate.key === key);
+      const field = this.#fieldsIn(table).find((candidate) => candidate.key === key);
       if (field !== undefined) this.#take(field, path, value);
-      else if (table === '' && tablesOf(this.#layout).includes(key)) this.#enter(key, value);
+      else if (table === '' && tablesOf(this.#fields, this.#layout).includes(key))
+        this.#enter(key, value);
       else this.#reject(path, this.#whyUnknown(table, key));
     }
   }
@@ -128,13 +139,16 @@ class ConfigFileReader {
     const path = this.#places.get('nodes') ?? [];
     this.#values.delete('nodes');
     if (nodes === undefined) {
-      this.#reject(['cluster_config'], missing('nodes', 'cluster_config'));
+      this.#reject(['cluster_config'], this.#missing('nodes', 'cluster_config'));
     } else if (!Array.isArray(nodes)) {
       this.#reject(path, this.#illegal('nodes', path));
     } else if (typeof pid === 'number' && !nodes.includes(pid)) {
-      this.#reject(path, `nodes does not include pid ${pid}; allowed: ${allowedOf('nodes')}`);
+      this.#reject(path, `nodes does not include pid ${pid}; allowed: ${this.#allowedOf('nodes')}`);
     } else if (nodes.indexOf(pid) !== nodes.lastIndexOf(pid)) {
-      this.#reject(path, `nodes names node ${String(pid)} twice; allowed: ${allowedOf('nodes')}`);
+      this.#reject(
+        path,
+        `nodes names node ${String(pid)} twice; allowed: ${this.#allowedOf('nodes')}`,
+      );
     } else {
       // The schema knows only `peers`, so its errors must point to the line of `nodes`.
       this.#values.set(
@@ -148,11 +162,11 @@ class ConfigFileReader {
   #whyUnknown(table: string, key: string): string {
     const layout = this.#layout;
     const name = table === '' ? key : `${table}.${key}`;
-    const field = CONFIG_FIELDS.find((candidate) => candidate.key === key);
+    const field = this.#fields.find((candidate) => candidate.key === key);
     const other = layout === 'flat' ? 'nested' : 'flat';
     const isOfOther =
       field === undefined
-        ? table === '' && tablesOf(other).includes(key)
+        ? table === '' && tablesOf(this.#fields, other).includes(key)
         : tablesOfField(field, other).includes(table);
     if (layout === 'nested' && isOfOther) {
       return `${name} belongs to the flat layout, but the file has [cluster_config] or [server_config]: one file cannot mix the two layouts`;
@@ -164,19 +178,19 @@ class ConfigFileReader {
     if (isOfOther || field?.key === 'nodes') {
       return `${name} belongs to the nested layout, with [cluster_config] and [server_config]; in this layout, list the other nodes in peers`;
     }
-    const here = fieldsIn(table, layout).map((candidate) => candidate.key);
-    const tables = table === '' ? tablesOf(layout) : [];
+    const here = this.#fieldsIn(table).map((candidate) => candidate.key);
+    const tables = table === '' ? tablesOf(this.#fields, layout) : [];
     return unknownKey(name, [...here, ...tables], key);
   }
 
   #describeProblem(problem: OptionProblem): ConfigProblem {
     const [option = '', ...rest] = problem.path.map(String);
-    const key = fieldOfOption(option)?.key ?? option;
+    const field = this.#fields.find((candidate) => candidate.option === option);
+    const key = field?.key ?? option;
     const home = this.#places.get(option);
     if (home === undefined) {
-      const table =
-        tablesOfField(fieldOfOption(option) ?? CONFIG_FIELDS[0]!, this.#layout)[0] ?? '';
-      const message = missing(key, table);
+      const table = tablesOfField(field ?? this.#fields[0]!, this.#layout)[0] ?? '';
+      const message = this.#missing(key, table);
       return { place: this.#document.placeOf(table === '' ? [] : [table]), message };
     }
     const inner = QUORUM_KEYS.find((name) => optionOf(name) === rest[0]);
@@ -184,11 +198,14 @@ class ConfigFileReader {
     const place = this.#document.placeOf(path);
     const written = home.at(-1) ?? key;
     if (problem.reason !== undefined) {
-      const allowed = allowedOf(written);
+      const allowed = this.#allowedOf(written);
       return { place, message: `${written} ${problem.reason}; allowed: ${allowed}` };
     }
     if (problem.kind === 'missing') {
-      return { place, message: `${written} lacks ${inner ?? key}; allowed: ${allowedOf(written)}` };
+      return {
+        place,
+        message: `${written} lacks ${inner ?? key}; allowed: ${this.#allowedOf(written)}`,
+      };
     }
     return { place, message: this.#illegal(written, path) };
   }
@@ -197,7 +214,21 @@ class ConfigFileReader {
     const raw = this.#document.rawOf(path);
     const value = raw === undefined || raw === '' ? 'is invalid' : `is ${shown(raw)}`;
     const isItem = path.at(-1) !== key && /^[0-9]+$/.test(path.at(-1) ?? '');
-    return `${key} ${isItem ? value.replace('is ', 'holds ') : value}; allowed: ${allowedOf(key, path[0])}`;
+    return `${key} ${isItem ? value.replace('is ', 'holds ') : value}; allowed: ${this.#allowedOf(key, path[0])}`;
+  }
+
+  #missing(key: string, table: string): string {
+    return `${key} is missing; add it ${where(table)}; allowed: ${this.#allowedOf(key)}`;
+  }
+
+  /** `table` matters only for a key that several tables have. */
+  #allowedOf(key: string, table = ''): string {
+    const fields = this.#fields.filter((field) => field.key === key);
+    return (fields.find((field) => field.flat.includes(table)) ?? fields[0])?.allowed ?? '';
+  }
+
+  #fieldsIn(table: string): readonly ConfigField[] {
+    return this.#fields.filter((field) => tablesOfField(field, this.#layout).includes(table));
   }
 
   #reject(path: readonly string[], message: string): void {
@@ -211,16 +242,6 @@ class ConfigFileReader {
   }
 }
 
-/** `table` matters only for a key that several tables have. */
-function allowedOf(key: string, table = ''): string {
-  const fields = CONFIG_FIELDS.filter((field) => field.key === key);
-  return (fields.find((field) => field.flat.includes(table)) ?? fields[0])?.allowed ?? '';
-}
-
 function where(table: string): string {
   return table === '' ? 'at the top level, above the first table' : `in [${table}]`;
-}
-
-function missing(key: string, table: string): string {
-  return `${key} is missing; add it ${where(table)}; allowed: ${allowedOf(key)}`;
 }

@@ -17,21 +17,3 @@ export interface OmniPaxosConfigOptions extends ProtocolOptions {
    */
   readonly loggerFilePath?: string | undefined;
 }
-
-/** The settings of the server process, which the protocol does not use. */
-export interface ServerOptions {
-  readonly tickMs?: number | undefined;
-  readonly countDowntime?: boolean | undefined;
-  readonly segmentBytes?: number | undefined;
-  readonly sync?: 'always' | 'never' | undefined;
-  readonly keepForArchiveBytes?: number | undefined;
-  readonly keepForUndoMs?: number | undefined;
-  readonly keepForUndoBytes?: number | undefined;
-  readonly allowNetworkDisk?: boolean | undefined;
-  readonly httpListen?: string | undefined;
-  readonly queueNames?: boolean | undefined;
-  readonly listen?: string | undefined;
-  readonly advertise?: string | undefined;
-  readonly zone?: string | undefined;
-  readonly redisWorkLimit?: number | undefined;
-}

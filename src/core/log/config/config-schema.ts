@@ -1,5 +1,5 @@
 /**
- * Validates a node's options, whether they come from TOML or from a program: each value by its row
+ * Validates the protocol's options, whether they come from TOML or from a program: each value by its row
  * in config-fields.ts, and then the constraints between values.
  *
  * The caller words the error, because a program knows an option by its camelCase name and a file
@@ -8,16 +8,15 @@
 
 import * as z from 'zod/mini';
 
-import { PROTOCOL_SETTINGS, SERVER_SETTINGS, type NodeSettings } from './config-fields.ts';
-import type { OmniPaxosConfigOptions, ServerOptions } from './config-options.ts';
-import { readNetwork } from '../../config/network-config.ts';
+import { PROTOCOL_SETTINGS, type NodeSettings } from './config-fields.ts';
+import type { OmniPaxosConfigOptions } from './config-options.ts';
 import type { ValueRule } from '../../base/settings/setting.ts';
 
 export interface OptionProblem {
   /** The option and the position inside it, such as `['peers', 0]`. */
   readonly path: readonly (string | number)[];
   readonly kind: 'missing' | 'illegal' | 'unknown';
-  /** Set if values conflict with each other, or if a `[network]` address is invalid. */
+  /** Set if values conflict with each other, or if a check gives its own reason. */
   readonly reason: string | undefined;
 }
 
@@ -26,9 +25,8 @@ export const PROTOCOL_OPTIONS = Object.keys(PROTOCOL_SETTINGS);
 const optionsSchema = schemaOf<OmniPaxosConfigOptions>(PROTOCOL_SETTINGS).check(
   z.superRefine(checkTogether),
 );
-const serverSchema = schemaOf<ServerOptions>(SERVER_SETTINGS).check(z.superRefine(checkNetwork));
 
-function schemaOf<Options>(settings: NodeSettings<Options>): z.ZodMiniType<Options> {
+export function schemaOf<Options>(settings: NodeSettings<Options>): z.ZodMiniType<Options> {
   const shape = Object.entries<ValueRule & { isRequired?: true }>(settings).map(
     ([option, { schema, isRequired }]) =>
       [option, isRequired ? schema : z.optional(schema)] as const,
@@ -37,11 +35,7 @@ function schemaOf<Options>(settings: NodeSettings<Options>): z.ZodMiniType<Optio
 }
 
 export function checkProtocolOptions(options: unknown): readonly OptionProblem[] {
-  return problemsOf(optionsSchema.safeParse(options), options);
-}
-
-export function checkServerOptions(options: unknown): readonly OptionProblem[] {
-  return problemsOf(serverSchema.safeParse(options), options);
+  return problemsOf(optionsSchema, options);
 }
 
 /** Checks the constraints that involve more than one value. */
@@ -66,21 +60,8 @@ function checkTogether(options: OmniPaxosConfigOptions, context: z.core.$Refinem
   }
 }
 
-function checkNetwork({ listen, advertise }: ServerOptions, context: z.core.$RefinementCtx): void {
-  if (listen !== undefined) {
-    const result = readNetwork(listen, advertise);
-    if (!('reason' in result)) return;
-    context.addIssue({ code: 'custom', path: [result.key], message: result.reason });
-  } else if (advertise !== undefined) {
-    context.addIssue({ code: 'custom', path: ['advertise'], message: 'needs listen to be set' });
-  }
-}
-
-function problemsOf(
-  result: z.core.util.SafeParseResult<unknown>,
-  options: unknown,
-): readonly OptionProblem[] {
-  return (result.error?.issues ?? []).flatMap((issue): OptionProblem[] => {
+export function problemsOf(schema: z.ZodMiniType, options: unknown): readonly OptionProblem[] {
+  return (schema.safeParse(options).error?.issues ?? []).flatMap((issue): OptionProblem[] => {
     const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
     if (issue.code === 'unrecognized_keys') {
       return issue.keys.map((key) => ({

@@ -1,13 +1,8 @@
 /**
  * The configuration from which an OmniPaxos instance is built (Z4).
  *
- * A configuration is immutable and always valid: the constructor and `withToml` reject invalid
- * options. The constructor reports all problems at once. `withToml` checks the keys before the
- * values, and reports only the problems of the first stage that fails.
- *
- * A TOML file may use either layout of the Rust crate `omnipaxos`, but cannot mix them. The flat
- * layout (version 0.1) has the keys at the top level, and the nested layout (version 0.2) has them
- * in `[cluster_config]` and `[server_config]`.
+ * A configuration is immutable and always valid: the constructor rejects invalid options, and
+ * reports all problems at once.
  */
 
 import {
@@ -22,12 +17,15 @@ import { OmniPaxos } from '../omnipaxos/omnipaxos.ts';
 import type { EntryComparison } from '../omnipaxos/model/options.ts';
 import type { StopSigns } from '../omnipaxos/model/stop-sign.ts';
 import type { Storage } from '../omnipaxos/model/storage-port.ts';
-import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
-import { CONFIG_FIELDS, fieldOfOption } from './config-fields.ts';
-import { readConfigFile } from './config-file.ts';
+import { PROTOCOL_FIELDS } from './config-fields.ts';
 import type { OmniPaxosConfigOptions } from './config-options.ts';
 import { configError, shown } from '../../base/settings/config-problem.ts';
-import { checkProtocolOptions, valueAt, type OptionProblem } from './config-schema.ts';
+import {
+  checkProtocolOptions,
+  PROTOCOL_OPTIONS,
+  valueAt,
+  type OptionProblem,
+} from './config-schema.ts';
 import { nearest } from '../../base/text.ts';
 
 /** Additional options for `OmniPaxosConfig.build`. */
@@ -93,15 +91,6 @@ export class OmniPaxosConfig {
     Object.freeze(this);
   }
 
-  /**
-   * Reads a TOML file in the flat or nested layout. A relative path starts at the working
-   * directory.
-   */
-  static withToml(path: string): OmniPaxosConfig {
-    const { options } = readConfigFile({ fileSystem: nodeFileSystem, path });
-    return new OmniPaxosConfig(options);
-  }
-
   /** The settings that this server and its peers must share. */
   get membership(): Membership {
     return membershipOf(this);
@@ -125,7 +114,7 @@ export function requireValidOptions(options: OmniPaxosConfigOptions): void {
   }
   const problems = checkProtocolOptions(options).map((problem) => {
     const name = problem.path.join('.');
-    const field = fieldOfOption(String(problem.path[0]));
+    const field = PROTOCOL_FIELDS.find(({ option }) => option === problem.path[0]);
     const message =
       problem.kind === 'unknown'
         ? unknownOption(name)
@@ -144,9 +133,6 @@ function describe(problem: OptionProblem, name: string, options: unknown): strin
 }
 
 function unknownOption(name: string): string {
-  const meant = nearest(
-    name,
-    CONFIG_FIELDS.map((field) => field.option),
-  );
+  const meant = nearest(name, PROTOCOL_OPTIONS);
   return `unknown option ${name}${meant === undefined ? '' : `; did you mean ${meant}?`}`;
 }

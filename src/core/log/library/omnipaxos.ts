@@ -11,7 +11,7 @@
 /* eslint-disable eslint-js/no-restricted-syntax -- Subclasses keep every method that needs no copy, and its documentation. */
 
 import type { Message, MessageBody } from '../omnipaxos/model/messages.ts';
-import { readConfigFile } from '../config/config-file.ts';
+import { NO_SERVER_FIELDS, readConfigFile } from '../config/config-file.ts';
 import {
   OmniPaxosConfig as ProtocolConfig,
   type BuildOptions as ProtocolBuildOptions,
@@ -528,9 +528,10 @@ export class OmniPaxosConfig extends ProtocolConfig {
    * `[cluster_config]` and `[server_config]`. A relative path is resolved against the working
    * directory.
    */
-  static override withToml(path: string): OmniPaxosConfig {
+  static withToml(path: string): OmniPaxosConfig {
     try {
-      return new OmniPaxosConfig(readConfigFile({ fileSystem: nodeFileSystem, path }).options);
+      const file = readConfigFile({ fileSystem: nodeFileSystem, path }, NO_SERVER_FIELDS);
+      return new OmniPaxosConfig(file.options);
     } catch (error) {
       throwAdvised(error);
     }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { OmniPaxosConfig } from '../../../../src/core/log/config/omnipaxos-config.ts';
+import { OmniPaxosConfig } from '../../../../src/omnipaxos-config.ts';
 import type { OmniPaxosConfigOptions } from '../../../../src/core/log/config/config-options.ts';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 

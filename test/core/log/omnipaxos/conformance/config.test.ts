@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { OmniPaxosConfig } from '../../../../../src/core/log/config/omnipaxos-config.ts';
+import { OmniPaxosConfig } from '../../../../../src/core/log/library/omnipaxos.ts';
 import { MemoryStorage } from '../../../../../src/core/log/storage/index.ts';
 
 const NESTED = `
