@@ -50,7 +50,7 @@ export function prepareRestart(): Restart | undefined {
   if (execve === undefined || argv.some((word) => word.endsWith('/dev/stdin'))) return undefined;
   const [environment, directory] = [{ ...process.env }, workingDirectory()];
   return (damage, children) => {
-    // A failed `execve` aborts the process, whereas a supervisor finds the new installation.
+    // If this installation is gone, the process exits, and its supervisor finds the new one.
     if (![process.execPath, argv[0]!, directory].every((path) => existsSync(path))) return;
     process.chdir(directory);
     let words = [process.execPath, ...process.execArgv, ...argv];
@@ -72,7 +72,7 @@ export function prepareRestart(): Restart | undefined {
  * `sleep`. By default it gives up after 15 s, and the new program reports a gateway that still runs.
  */
 export function afterReaping(childPid: number, words: readonly string[], maxPolls = 150): string[] {
-  // A failed `execve` aborts the process, which is worse than a zombie.
+  // Without a shell, a zombie is better than a node that does not start again.
   if (!existsSync(SHELL)) return [...words];
   const script = `polls=0; while kill -0 "$0" 2>/dev/null && [ $((polls += 1)) -le ${maxPolls} ]; do sleep 0.1; done; exec "$@"`;
   return [SHELL, '-c', script, String(childPid), ...words];

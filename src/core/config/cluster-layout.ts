@@ -80,8 +80,6 @@ export class ClusterLayout {
   readonly redisRunFile: string;
   /** The running gateway rewrites this file with its state and its counters. */
   readonly redisReportFile: string;
-  /** Release 0.6.0 and earlier ones may have left their report here. It is only removed. */
-  readonly legacyRedisReportFile: string;
   readonly redisLogFile: string;
   /** The base name of the gateway's socket, run files and log. */
   readonly gatewayName: string;
@@ -121,7 +119,6 @@ export class ClusterLayout {
     this.gatewayName = options.gatewayName ?? 'redis';
     this.redisRunFile = join(this.runDirectory, `${this.gatewayName}.json`);
     this.redisReportFile = join(this.runDirectory, `${this.gatewayName}.report`);
-    this.legacyRedisReportFile = `${this.redisReportFile}.json`;
     this.redisLogFile = join(this.logDirectory, `${this.gatewayName}.log`);
     this.backupConfigFile = join(this.configDirectory, 'backup.toml');
     this.backupDisksFile = join(this.configDirectory, 'backup.disks');

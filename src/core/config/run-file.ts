@@ -54,10 +54,11 @@ const RUN_FILE = z.extend(SPAWN_FILE, {
   version: TEXT,
   /** The `digest` of the `NodeConfig` that the node was started with. */
   configDigest: TEXT,
-  /** The TCP ports in that configuration. Release 0.9.0 and earlier ones do not record them. */
-  ports: z.catch(z.optional(z.array(COUNT)), undefined),
-  /** Whether the node stops for `omnikv rescue`, and whether its process then outlives it. */
+  /** The TCP ports in that configuration. */
+  ports: z.catch(z.array(COUNT), []),
+  /** Always true. Only the `rescue` of 0.11.0 reads it, and rejects a running node without it. */
   stopsForRescue: z.catch(z.optional(z.boolean()), undefined),
+  /** Whether the process outlives a node that stops for `omnikv rescue`. */
   restartsInPlace: z.catch(z.optional(z.boolean()), undefined),
 });
 
@@ -90,7 +91,7 @@ export interface FailureFile {
   readonly code: ErrorId;
   readonly message: string;
   readonly exit: number;
-  /** The advice as text, which is all that releases before 0.7.0 write and read. */
+  /** The advice as text, for a reader that cannot parse the `advice` of another release. */
   readonly suggestions: readonly string[];
   readonly advice?: readonly Advice[] | undefined;
 }

@@ -58,10 +58,7 @@ export function renderScenario(output: Output, report: ScenarioReport): void {
   } else if (scenario === 'constrained') {
     output.note('nothing was written meanwhile: the log of the hub is not behind');
   }
-  const isRestored = scenario === 'restore';
-  if (isRestored) noteNothingHealed(output, report);
-  const lines = isRestored ? healedLines(report.changed) : faultLines(report.changed, Date.now());
-  for (const line of lines) output.line(line);
+  for (const line of faultLines(report.changed, Date.now())) output.line(line);
   noteUnreached(output, report);
   const { roles } = report;
   output.success({ scenario, roles, lag: lag ?? null, ...linksToJson(report) });

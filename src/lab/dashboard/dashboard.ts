@@ -104,7 +104,7 @@ export class Dashboard {
     const last = await readLastRun(options.cluster);
     if (last?.isRunning === true) {
       const message = `process ${last.osPid} already serves this cluster's dashboard at ${urlOf(last.port, last.token)}`;
-      const isWider = options.isReadOnly && last.isReadOnly !== true;
+      const isWider = options.isReadOnly && !last.isReadOnly;
       const suggestions = [
         'That address allows actions. Stop that process to get a read-only one.',
       ];
@@ -115,7 +115,7 @@ export class Dashboard {
     // Keep the token so that open pages can reconnect. If another process took the port, it may
     // have read the token from a reloaded page, so create a new one. A token that was given out for
     // reading must not allow actions later, either.
-    const isSameUse = last?.port === port && (last.isReadOnly === true) === options.isReadOnly;
+    const isSameUse = last?.port === port && last.isReadOnly === options.isReadOnly;
     const token = isSameUse ? last.token : newSecret();
     return new Dashboard(options, { server, token, left: last?.writers ?? [] });
   }

@@ -24,8 +24,7 @@ import { otherOwnerOf } from '../../core/base/platform/node/ownership.ts';
 export interface LastRun {
   readonly port: number;
   readonly token: string;
-  /** Older versions omit this field. */
-  readonly isReadOnly?: boolean;
+  readonly isReadOnly: boolean;
 }
 
 interface StoredRun extends LastRun {
@@ -40,9 +39,7 @@ const WRITERS = z.array(z.int());
 const FILE = z.object({
   port: z.int(),
   token: z.string(),
-  /** Release 0.6.0 and earlier ones list their writers here, and require the field. */
-  writers: WRITERS,
-  isReadOnly: z.optional(z.boolean()),
+  isReadOnly: z.catch(z.boolean(), false),
   osPid: z.int(),
   startTime: z.int(),
   bootId: z.string(),
@@ -59,12 +56,13 @@ export async function readLastRun(cluster: ReachedCluster): Promise<StoredRun | 
   const stored = FILE.safeParse(readIfThere(fileSystem, layout.dashboardFile, parseJson)).data;
   if (stored === undefined || stored.place !== layout.identity) return undefined;
   const listed = WRITERS.safeParse(readIfThere(fileSystem, layout.dashboardWritersFile, parseJson));
-  const writers = [...new Set([...stored.writers, ...(listed.data ?? [])])];
+  const writers = listed.data ?? [];
   return { ...stored, writers, isRunning: (await machine.processes.inspect(stored)) !== undefined };
 }
 
 export function writeLastRun(cluster: ReachedCluster, run: LastRun): void {
   const place = cluster.layout?.identity ?? '';
+  // Release 0.11.0 ignores a file without `writers`.
   store(cluster, 'dashboardFile', { ...run, writers: [], ...machine.processes.current(), place });
 }
 

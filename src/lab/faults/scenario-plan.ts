@@ -12,8 +12,7 @@ import { OmnikvError } from '../../core/base/errors.ts';
 import { linksOfSplit, type DirectedLink } from './link-spec.ts';
 
 export const SCENARIOS = ['quorum-loss', 'constrained', 'chained'] as const;
-/** `restore` is a legacy alias of `omnikv heal`. */
-export type ScenarioName = (typeof SCENARIOS)[number] | 'restore';
+export type ScenarioName = (typeof SCENARIOS)[number];
 
 /** A node that has a special role in a scenario. */
 export interface ScenarioRole {
@@ -41,7 +40,6 @@ const MIN_NODES = 3;
 
 /** Throws `OMNIKV_USAGE`. */
 export function parseScenario(text: string): ScenarioName {
-  if (text === 'restore') return text;
   const name = SCENARIOS.find((candidate) => candidate === text);
   if (name !== undefined) return name;
   const shown = JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
@@ -60,10 +58,7 @@ export function requireEnoughNodes(pids: readonly number[]): void {
   });
 }
 
-export function planScenario(
-  name: Exclude<ScenarioName, 'restore'>,
-  nodes: ScenarioNodes,
-): ScenarioPlan {
+export function planScenario(name: ScenarioName, nodes: ScenarioNodes): ScenarioPlan {
   requireEnoughNodes(nodes.pids);
   switch (name) {
     case 'quorum-loss':

@@ -1,16 +1,15 @@
 /**
  * Puts a running cluster into a partial partition around its current leader.
  *
- * All nodes on this host must be running, and existing faults are healed first. The scenario
- * `restore` only heals. If the command is killed before the partition is complete, it leaves at
- * most one cut, which expires by itself.
+ * All nodes on this host must be running, and existing faults are healed first. If the command is
+ * killed before the partition is complete, it leaves at most one cut, which expires by itself.
  *
  * The hub is the one follower to which the other followers stay connected. The `constrained`
  * scenario first cuts it off from the leader, so that its log is out of date.
  */
 
 import { nowMs, sleep } from '../../core/base/platform/node/real-time.ts';
-import { breakLinks, healLinks, type LinksReport } from './link-faults.ts';
+import { breakLinks, type LinksReport } from './link-faults.ts';
 import { NodeContact, requireRunning } from '../../core/admin/nodes/node-contact.ts';
 import {
   parseScenario,
@@ -52,10 +51,6 @@ export async function runScenario(
   options: ScenarioOptions,
 ): Promise<ScenarioReport> {
   const name = parseScenario(options.name);
-  if (name === 'restore') {
-    const healed = await healLinks(cluster, { onStep: options.onStep });
-    return { ...healed, scenario: name, roles: [], lag: undefined };
-  }
   const { pids } = cluster;
   requireEnoughNodes(pids);
   await requireRunning(cluster, (pid, kind) => {

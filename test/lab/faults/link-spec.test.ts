@@ -157,7 +157,7 @@ describe('a scenario', () => {
   it('rejects a cluster of fewer than three nodes, and an unknown name', () => {
     const plan = () => planScenario('chained', { pids: [1, 2], leader: 1 });
     expect(plan).toThrow('a scenario needs 3 nodes or more: this cluster has 2');
-    expect(parseScenario('restore')).toBe('restore');
+    expect(parseScenario('chained')).toBe('chained');
     expect(() => parseScenario('chain')).toThrow(
       expect.objectContaining({ code: 'OMNIKV_USAGE', suggestions: ['omnikv scenario chained'] }),
     );

@@ -111,7 +111,7 @@ function whyUndecided(running: readonly NodeAnswer[]): string {
   if (silent !== undefined) return describeSilence(silent.pid, silent.problem);
   const statuses = running.flatMap(({ status }) => status ?? []);
   const formats = new Set(statuses.map(({ snapshotDigests }) => snapshotDigests?.format));
-  if (formats.size > 1 || formats.has(undefined)) {
+  if (formats.size > 1) {
     return 'nodes of an older version can compare only a small, idle store, until they are upgraded';
   }
   const busy = statuses.find(({ appliedIdx, snapshotDigests }) => {

@@ -242,7 +242,6 @@ export function gatewayNames(layout: ClusterLayout): readonly string[] {
   return [
     layout.redisRunFile,
     layout.redisReportFile,
-    layout.legacyRedisReportFile,
     join(layout.runDirectory, `${layout.gatewayName}.sock`),
     ...withRotated(layout.redisLogFile),
   ];

@@ -148,10 +148,10 @@ function requireWritable(file: string): void {
   });
 }
 
-/** A node of release 0.9.0 or earlier does not record its ports, so it may hold any. */
+/** A node that has not written its run file yet may hold any port. */
 function mayHold(process: NodeProcess | undefined, { endpoint }: NodePort): boolean {
   if (process === undefined || process.kind === 'down') return false;
-  return !isLive(process) || (process.runFile?.ports?.includes(endpoint.port) ?? true);
+  return !isLive(process) || (process.runFile?.ports.includes(endpoint.port) ?? true);
 }
 
 async function requireFree(port: NodePort): Promise<void> {

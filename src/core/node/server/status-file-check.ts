@@ -4,7 +4,7 @@
  * because a node with a stalled disk must still answer (R8).
  *
  * Dashboards poll the status too, and a thorough check for each poll would slow the writes. `stop`
- * therefore requests one with an empty file, which older nodes ignore.
+ * therefore requests one with an empty file.
  */
 
 import { unlink } from 'node:fs/promises';

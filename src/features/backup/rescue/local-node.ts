@@ -25,12 +25,12 @@ const POLL_MS = 100;
 /** A stopping gateway and a stopping node each have their grace period. */
 const STOP_TIMEOUT_MS = 4 * SHUTDOWN_GRACE_MS;
 
-/** Throws for a running node of a release that does not stop for a rescue. */
+/** Throws for a node that is still starting, because only its run file tells how it starts again. */
 export async function restartOf(cluster: Cluster): Promise<Restart> {
   const live = (await inspectNodes(cluster)).flatMap(({ pid, process }) => {
     if (!isLive(process)) return [];
-    if (process.runFile?.stopsForRescue === true) return process.runFile;
-    const reason = `node ${pid} runs an older omnikv, which must be stopped first`;
+    if (process.runFile !== undefined) return process.runFile;
+    const reason = `node ${pid} is still starting, and must be stopped first`;
     throw notRescued(reason, stopNodes(), again());
   });
   if (!isSupervised(cluster)) return 'byCommand';

@@ -49,7 +49,7 @@ export function statusToJson(status: ClusterStatus, audience?: Audience): Json {
   };
 }
 
-/** Null if no node reports the usage of the store, which older versions do not. */
+/** Null if no node reports the usage of the store. */
 function storeToJson(status: ClusterStatus): Json | null {
   const store = storeOf(status);
   if (store === undefined) return null;

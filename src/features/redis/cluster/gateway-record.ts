@@ -69,7 +69,6 @@ export function forgetGateway(cluster: Place, osPid: number): void {
   if (readGatewayRecord(cluster)?.osPid !== osPid) return;
   removeIfThere(cluster.fileSystem, cluster.layout.redisRunFile);
   removeIfThere(cluster.fileSystem, cluster.layout.redisReportFile);
-  removeIfThere(cluster.fileSystem, cluster.layout.legacyRedisReportFile);
 }
 
 /** Returns the record of the gateway if its process is alive. */

@@ -34,6 +34,7 @@ describe('the run directory of a node', () => {
       startedAt: '2026-01-01T00:00:00.000Z',
       version: '0.1.0',
       configDigest: 'c0ffee',
+      ports: [16_664],
     };
     run.writeRunFile(file);
     expect(parseRunFile(readFileSync(layout.runFile(2)))).toEqual(file);

@@ -54,7 +54,7 @@ function make(): void {
   listensAt = layout.socketPath(1);
   const runDirectory = new RunDirectory(layout, 1);
   const identity = { pid: 1, osPid: 4_242, startTime: 17, bootId: 'boot', dirId: 'x' };
-  const rest = { dataIdentity: '', startedAt: '', version: '', configDigest: '' };
+  const rest = { dataIdentity: '', startedAt: '', version: '', configDigest: '', ports: [] };
   runDirectory.writeRunFile({ ...identity, ...rest });
   watchdog = new RunFileWatchdog({
     layout,
