@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { flushed } from '../core/log/storage/flush-stories.ts';
+import { flushed } from '../core/store/undo/flush-stories.ts';
 import { crashStates } from '../support/crash-states.ts';
 import { changeAt, KeptRun, numbers } from '../support/kept-run.ts';
 import type { MemoryFileSystem } from '../support/memory-file-system.ts';

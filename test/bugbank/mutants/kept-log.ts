@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 
 import type * as CodecModule from '../../../src/core/store/kv/operations/command-codec.ts';
-import type * as Stories from '../../core/log/storage/flush-stories.ts';
+import type * as Stories from '../../core/store/undo/flush-stories.ts';
 import type * as WorldModule from '../../features/redis/replica/redis-world.ts';
 import type * as RunModule from '../../support/kept-run.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
 const RUN = 'test/support/kept-run.ts';
-const STORIES = 'test/core/log/storage/flush-stories.ts';
+const STORIES = 'test/core/store/undo/flush-stories.ts';
 const WORLD = 'test/features/redis/replica/redis-world.ts';
 
 export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
@@ -121,7 +121,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y52',
     edits: [
       {
-        file: 'src/core/log/storage/kept/undo-files.ts',
+        file: 'src/core/store/undo/undo-files.ts',
         find: 'this.#record.skipTo(snapshotIdx);',
         replace: '',
       },
@@ -135,7 +135,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y51',
     edits: [
       {
-        file: 'src/core/log/storage/kept/plan-undo-files.ts',
+        file: 'src/core/store/undo/plan-undo-files.ts',
         find: 'this.#totalBytes + sizeBytes > diskBytes',
         replace: 'false',
       },
@@ -149,7 +149,7 @@ export const KEPT_LOG_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule Y53',
     edits: [
       {
-        file: 'src/core/log/storage/kept/undo-files.ts',
+        file: 'src/core/store/undo/undo-files.ts',
         find: ' && change.index >= forgottenIdx()',
         replace: '',
       },

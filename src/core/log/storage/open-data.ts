@@ -24,7 +24,7 @@ import {
   writeLockText,
 } from './directory/data-directory.ts';
 import { recordSeed, type DirectoryIdentity } from './format/identity.ts';
-import { FlushRecord } from './kept/flush-record.ts';
+import { FlushRecord } from '../../store/undo/flush-record.ts';
 import { LogFiles } from './log/log-files.ts';
 import {
   resolveLogOptions,

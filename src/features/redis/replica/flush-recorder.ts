@@ -1,7 +1,7 @@
 /** Tells the storage of each applied entry that flushes, swaps or replaces a database (Y50, Y52). */
 
 import { MAX_RECORDED_TEXT_LENGTH } from '../../../core/base/limits.ts';
-import type { UndoFiles } from '../../../core/log/storage/kept/undo-files.ts';
+import type { UndoFiles } from '../../../core/store/undo/undo-files.ts';
 import { forgottenFlushIdxOf } from '../../../core/store/kv/archive-state.ts';
 import {
   REDIS_DATABASES,

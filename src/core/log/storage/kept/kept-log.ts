@@ -2,7 +2,7 @@
 
 import type { Scheduler } from '../../../base/platform/ports/index.ts';
 import { BackgroundCalls } from '../directory/background-calls.ts';
-import { UndoFiles, type UndoFilesOptions } from './undo-files.ts';
+import { UndoFiles, type UndoFilesOptions } from '../../../store/undo/undo-files.ts';
 import { KeptReader, type KeptReaderOptions } from './kept-reader.ts';
 import { KeptSegments, type KeptSegmentsOptions } from './kept-segments.ts';
 

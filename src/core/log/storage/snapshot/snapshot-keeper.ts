@@ -11,7 +11,7 @@ import { BackgroundCalls } from '../directory/background-calls.ts';
 import { logPathOf, requireSnapshots } from '../directory/data-directory.ts';
 import type { DiskReserve } from '../directory/disk-reserve.ts';
 import type { DirectoryIdentity } from '../format/identity.ts';
-import type { UndoFiles } from '../kept/undo-files.ts';
+import type { UndoFiles } from '../../../store/undo/undo-files.ts';
 import { LogTrimmer, type LogTrimmerOptions, type Trim } from './log-trimmer.ts';
 import type { StoragePorts } from '../format/persistent-storage-config.ts';
 import { SnapshotFiles } from './snapshot-files.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { MAX_RECORDED_CHANGES } from '../../../../src/core/base/limits.ts';
 import { listDataDirectory } from '../../../../src/core/log/storage/index.ts';
-import { FlushRecord } from '../../../../src/core/log/storage/kept/flush-record.ts';
+import { FlushRecord } from '../../../../src/core/store/undo/flush-record.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { changeAt, KeptRun, numbers } from '../../../support/kept-run.ts';
 import * as stories from './flush-stories.ts';

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { FlushRecord, type RecordRow } from '../../../../src/core/log/storage/kept/flush-record.ts';
+import { FlushRecord, type RecordRow } from '../../../../src/core/store/undo/flush-record.ts';
 import {
   planUndoFiles,
   type UndoFileSizes,
-} from '../../../../src/core/log/storage/kept/plan-undo-files.ts';
+} from '../../../../src/core/store/undo/plan-undo-files.ts';
 import { omittedIdxOf } from '../../../../src/core/store/wire/kept-flushes.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { changeAt } from '../../../support/kept-run.ts';

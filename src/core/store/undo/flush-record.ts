@@ -5,12 +5,12 @@
  * The file FLUSHES is `checksum (u32) | version | body`. The checksum also covers the directory's id.
  */
 
-import { ByteWriter } from '../../../base/codec/byte-writer.ts';
-import { crc32 } from '../../../base/codec/checksum.ts';
-import { decodeAll } from '../../../base/codec/decoded.ts';
-import { list, optional, record, uint } from '../../../base/codec/fields.ts';
-import { MAX_RECORDED_CHANGES } from '../../../base/limits.ts';
-import { REDIS_DATABASES } from '../../../store/kv/model/format-constants.ts';
+import { ByteWriter } from '../../base/codec/byte-writer.ts';
+import { crc32 } from '../../base/codec/checksum.ts';
+import { decodeAll } from '../../base/codec/decoded.ts';
+import { list, optional, record, uint } from '../../base/codec/fields.ts';
+import { MAX_RECORDED_CHANGES } from '../../base/limits.ts';
+import { REDIS_DATABASES } from '../kv/model/format-constants.ts';
 import {
   knownRangesField,
   MAX_KNOWN_RANGES,
@@ -19,7 +19,7 @@ import {
   withSpared,
   type Coverage,
   type RecordedChange,
-} from '../../../store/wire/kept-flushes.ts';
+} from '../wire/kept-flushes.ts';
 import { hasFiles, largestFirst, lastOfEach, rankFlushes } from './rank-flushes.ts';
 
 /** The files from which the state before a flush can be replayed. */

@@ -1,7 +1,7 @@
 /** Decides which flushes stay when a node's files or its record reach a bound (Y51, Y52). */
 
-import { REDIS_DATABASES } from '../../../store/kv/model/format-constants.ts';
-import { lastOfEachDatabase, type RecordedChange } from '../../../store/wire/kept-flushes.ts';
+import { REDIS_DATABASES } from '../kv/model/format-constants.ts';
+import { lastOfEachDatabase, type RecordedChange } from '../wire/kept-flushes.ts';
 
 interface Row {
   readonly change: RecordedChange;

@@ -6,18 +6,22 @@
  * background, and a failure to write it costs only the undo (Y51).
  */
 
-import { reasonOf } from '../../../base/errors.ts';
-import { KEPT_LOG_SHARE } from '../../../base/limits.ts';
+import { reasonOf } from '../../base/errors.ts';
+import { KEPT_LOG_SHARE } from '../../base/limits.ts';
 import type {
   FlushDropReason,
   KeptFlush,
   KeptFlushes,
   RecordedChange,
-} from '../../../store/wire/kept-flushes.ts';
-import type { UndoableFlush } from '../../../store/wire/node-status.ts';
-import type { AsyncFiles } from '../../../base/platform/ports/async-files.ts';
-import { removing, type DiskCall } from '../directory/background-calls.ts';
-import { FLUSHES_FILE, replaceDataFile, snapshotFile } from '../directory/data-directory.ts';
+} from '../wire/kept-flushes.ts';
+import type { UndoableFlush } from '../wire/node-status.ts';
+import type { AsyncFiles } from '../../base/platform/ports/async-files.ts';
+import { removing, type DiskCall } from '../../log/storage/directory/background-calls.ts';
+import {
+  FLUSHES_FILE,
+  replaceDataFile,
+  snapshotFile,
+} from '../../log/storage/directory/data-directory.ts';
 import type { FlushBase, FlushRecord, RecordRow } from './flush-record.ts';
 import {
   segmentAt,
@@ -25,7 +29,7 @@ import {
   type KeptSegment,
   type KeptSegments,
   type KeptSegmentsOptions,
-} from './kept-segments.ts';
+} from '../../log/storage/kept/kept-segments.ts';
 import { planUndoFiles } from './plan-undo-files.ts';
 
 export interface UndoFilesOptions extends Omit<

@@ -1,7 +1,7 @@
 /** Chooses the files that stay for an undo, within the node's two bounds (Y51). */
 
-import { UNBOUNDED_FLUSH_COUNT } from '../../../base/limits.ts';
-import type { FlushDropReason } from '../../../store/wire/kept-flushes.ts';
+import { UNBOUNDED_FLUSH_COUNT } from '../../base/limits.ts';
+import type { FlushDropReason } from '../wire/kept-flushes.ts';
 import type { RecordRow } from './flush-record.ts';
 import { largestFirst, lastOfEach, rankFlushes } from './rank-flushes.ts';
 
