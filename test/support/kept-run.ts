@@ -8,6 +8,7 @@ import type { RecordedChange } from '../../src/core/store/wire/kept-flushes.ts';
 import type { MemoryFileSystem } from './memory-file-system.ts';
 import { entry, StorageBench, texts } from './storage-bench.ts';
 import { writeSnapshot } from './write-snapshot.ts';
+import { keepForUndo, undoFilesOf } from '../../src/core/store/undo/undo-files.ts';
 
 export function numbers(fromIdx: number, toIdx: number): string[] {
   return Array.from({ length: toIdx - fromIdx }, (_, at) => String(fromIdx + at));
@@ -67,10 +68,15 @@ export class KeptRun {
     fileSystem,
     segmentBytes = 4_096,
     hasArchive = true,
+    keptLogBytes,
     ...bounds
   }: Options = {}) {
     const bench = new StorageBench({ fileSystem, logOptions: { segmentBytes } });
-    const { storage } = await PersistentStorage.openOrCreate({ ...bench.options, ...bounds });
+    const { storage } = await PersistentStorage.openOrCreate({
+      ...bench.options,
+      keptLogBytes,
+      retention: keepForUndo(bounds),
+    });
     return new KeptRun(bench, storage, hasArchive);
   }
 
@@ -81,7 +87,7 @@ export class KeptRun {
   }
 
   get flushes() {
-    return this.log.keptLog.flushes;
+    return undoFilesOf(this.log.keptLog);
   }
 
   get snapshots(): number[] {

@@ -12,6 +12,7 @@ import type {
 } from '../../src/core/log/storage/index.ts';
 import { MemoryFileSystem } from './memory-file-system.ts';
 import { MemoryGuard } from './memory-guard.ts';
+import { keepForUndo } from '../../src/core/store/undo/undo-files.ts';
 
 export const CLUSTER_ID = '00112233445566778899aabbccddeeff';
 export const DATA_PATH = '/data';
@@ -88,6 +89,7 @@ export class StorageBench {
       codec: bytesCodec,
       identity: options.identity ?? { clusterId: CLUSTER_ID, pid: 1 },
       tailCacheBytes: options.tailCacheBytes,
+      retention: keepForUndo(),
       ports: {
         fileSystem: this.fileSystem,
         guard: this.guard,

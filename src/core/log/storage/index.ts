@@ -7,11 +7,11 @@ export {
   LogOptions,
   PersistentStorageConfig,
   type LogOptionFields,
-  type PersistentStorageOptions,
   type PersistentStorageSettings,
   type StorageIdentity,
   type StoragePorts,
 } from './format/persistent-storage-config.ts';
+export type { PersistentStorageOptions } from './open-data.ts';
 export {
   checkDirectory,
   createDataDirectory,

@@ -9,7 +9,6 @@
 import type { StoredState } from '../omnipaxos/model/storage-port.ts';
 import type { HeldGuard } from '../../base/platform/ports/index.ts';
 import { crc32 } from '../../base/codec/checksum.ts';
-import { reasonOf } from '../../base/errors.ts';
 import { parentOf } from '../../base/platform/replace-file.ts';
 import {
   checkDirectory,
@@ -24,16 +23,31 @@ import {
   writeLockText,
 } from './directory/data-directory.ts';
 import { recordSeed, type DirectoryIdentity } from './format/identity.ts';
-import { FlushRecord } from '../../store/undo/flush-record.ts';
+import type { RecoveredRetention, RecoverRetention } from './kept/kept-log.ts';
 import { LogFiles } from './log/log-files.ts';
 import {
   resolveLogOptions,
   type LogOptions,
-  type PersistentStorageOptions,
+  type PersistentStorageSettings,
   type StoragePorts,
 } from './format/persistent-storage-config.ts';
 import { recoverLog, type RecoveredLog } from './recovery/recovery.ts';
 import { dataMissing, missingSnapshot, withIo } from './format/storage-errors.ts';
+
+export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T> {
+  readonly ports: StoragePorts;
+  /** The most compacted log to keep for an archive. Default: `DEFAULT_KEPT_LOG_BYTES`. */
+  readonly keptLogBytes?: number | undefined;
+  /** Keeps further compacted files. By default only an archive does. */
+  readonly retention?: RecoverRetention | undefined;
+  /**
+   * Whether to copy arguments and results, for callers that may modify them. omnikv's own nodes
+   * never modify them.
+   */
+  readonly isCopying?: boolean | undefined;
+  /** Adapts the advice of an open log's errors for a reader who has no cluster. */
+  readonly advise?: (<Thrown>(error: Thrown) => Thrown) | undefined;
+}
 
 export interface OpenedData {
   readonly path: string;
@@ -46,7 +60,7 @@ export interface OpenedData {
   readonly logOptions: LogOptions;
   readonly logFiles: LogFiles;
   readonly log: RecoveredLog;
-  readonly flushRecord: FlushRecord;
+  readonly retention: RecoveredRetention | undefined;
   readonly guard: HeldGuard;
 }
 
@@ -84,7 +98,7 @@ export function openHeldData<T>(
   const identity = readIdentity({ fileSystem, path, expected: options.identity });
   let snapshots: readonly string[] = [];
   let areSnapshotsRequired = false;
-  let flushRecord = new FlushRecord();
+  let retention: RecoveredRetention | undefined;
   const onValidated = (state: StoredState): void => {
     const named = snapshotFile(path, state.snapshotIdx);
     const find = (): unknown => withIo(named, 'looking at', () => fileSystem.status(named));
@@ -94,11 +108,12 @@ export function openHeldData<T>(
     areSnapshotsRequired = doesRequireSnapshots(fileSystem, path, identity);
     const found = withIo(path, 'cleaning', () => cleanDirectory(fileSystem, path));
     for (const file of found.unknown) logger?.warn('storage.unknownFile', { file });
-    if (found.flushes !== undefined)
-      flushRecord = readFlushRecord(options.ports, found.flushes, identity, state);
-    const kept = flushRecord
-      .snapshotsBelow(state.snapshotIdx)
-      .map((idx) => snapshotFile(path, idx));
+    const seed = recordSeed(identity);
+    retention = options.retention?.({ fileSystem, logger, file: found.flushes, seed, state });
+    // Without a retention, it is unknown which snapshots a record needs, so all of them stay.
+    const kept =
+      retention?.snapshotIndices.map((idx) => snapshotFile(path, idx)) ??
+      (found.flushes === undefined ? [] : found.snapshots);
     snapshots = found.snapshots.filter((file) => file !== named && !kept.includes(file));
     writeLockText(fileSystem, path, options.lockText ?? 'in use\n');
   };
@@ -131,25 +146,7 @@ export function openHeldData<T>(
   const { acceptedIdx, decidedIdx } = log.state;
   const [segmentCount, isDirect] = [log.paths.size, logFiles.isDirect];
   logger?.info('storage.opened', { path, acceptedIdx, decidedIdx, segmentCount, isDirect });
-  return { path, identity, areSnapshotsRequired, logOptions, logFiles, log, flushRecord, guard };
-}
-
-/** A node starts without a record that it cannot read, which costs only the undo (Y51). */
-function readFlushRecord(
-  { fileSystem, logger }: StoragePorts,
-  file: string,
-  identity: DirectoryIdentity,
-  { acceptedIdx }: StoredState,
-): FlushRecord {
-  try {
-    const record = FlushRecord.decode(fileSystem.readFile(file), recordSeed(identity), acceptedIdx);
-    if (record?.isEmpty === false) return record;
-    fileSystem.remove(file);
-    if (record === undefined) logger?.warn('storage.flushRecordFailed', { reason: 'damaged' });
-  } catch (error) {
-    logger?.warn('storage.flushRecordFailed', { reason: reasonOf(error) });
-  }
-  return new FlushRecord();
+  return { path, identity, areSnapshotsRequired, logOptions, logFiles, log, retention, guard };
 }
 
 /** Creates the directory and opens it. A lock keeps two processes from creating the same path. */

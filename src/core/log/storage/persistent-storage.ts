@@ -12,7 +12,6 @@ import { errorIdOf, OmnikvError, reasonOf } from '../../base/errors.ts';
 import type { FileSystem } from '../../base/platform/ports/index.ts';
 import type { DiskCall } from './directory/background-calls.ts';
 import {
-  DEFAULT_KEEP_FOR_UNDO_MS,
   DEFAULT_KEPT_LOG_BYTES,
   LOG_TAIL_CACHE_BYTES,
   MAX_RECORD_BYTES,
@@ -52,8 +51,8 @@ import {
   openHeldData,
   type HeldDirectory,
   type OpenedData,
+  type PersistentStorageOptions,
 } from './open-data.ts';
-import type { PersistentStorageOptions } from './format/persistent-storage-config.ts';
 import { RECORD_HEADER_BYTES } from './format/record.ts';
 import { SegmentPreparer } from './log/segment-preparer.ts';
 import { SegmentReader } from './log/segment-reader.ts';
@@ -208,13 +207,8 @@ export class PersistentStorage<T> implements StorageWithSnapshots<T> {
     return repair;
   }
 
-  #openKeptLog({
-    ports,
-    keptLogBytes,
-    keepForUndoMs,
-    keepForUndoBytes,
-  }: PersistentStorageOptions<T>): KeptLog {
-    const { identity, log, path, flushRecord } = this.#data;
+  #openKeptLog({ ports, keptLogBytes }: PersistentStorageOptions<T>): KeptLog {
+    const { identity, log, path, retention } = this.#data;
     const options = {
       path,
       asyncFiles: ports.asyncFiles,
@@ -222,9 +216,6 @@ export class PersistentStorage<T> implements StorageWithSnapshots<T> {
       logger: ports.logger,
       seed: recordSeed(identity),
       found: log.kept,
-      record: flushRecord,
-      keepMs: keepForUndoMs ?? DEFAULT_KEEP_FOR_UNDO_MS,
-      keepBytes: keepForUndoBytes,
       state: () => this.#state,
       live: log.paths,
       maxBytes: keptLogBytes ?? DEFAULT_KEPT_LOG_BYTES,
@@ -232,7 +223,7 @@ export class PersistentStorage<T> implements StorageWithSnapshots<T> {
       durableEndOf: (seq: number) => this.#durableEndOf(seq),
       failed: (error: Error) => this.#fail(error),
     };
-    return openKeptLog(options, ports.scheduler);
+    return openKeptLog(options, retention, ports.scheduler);
   }
 
   #openSnapshots({ ports }: PersistentStorageOptions<T>): SnapshotKeeper {
@@ -247,7 +238,7 @@ export class PersistentStorage<T> implements StorageWithSnapshots<T> {
       segments: log.paths,
       removing: (firstSeq) => this.#reader.forgetBefore(firstSeq),
       keep: (path) => this.keptLog.segments.adopt(path),
-      flushes: this.keptLog.flushes,
+      retention: this.keptLog.retention,
       // Only the current segment needs this, as older ones are always synced (D16). The sync uses
       // its own handle, because the writer may close this segment and start the next meanwhile.
       syncLog:
@@ -529,7 +520,7 @@ export class PersistentStorage<T> implements StorageWithSnapshots<T> {
   }
 
   #handleSynced({ decidedIdx }: StoredState): void {
-    this.keptLog.flushes.synced(decidedIdx, this.#writer.seq);
+    this.keptLog.retention?.synced(decidedIdx, this.#writer.seq);
     this.#log.evict(this.#writer.durableLsn);
     this.#snapshots.proven(this.#queue.provenPosition);
   }

@@ -45,6 +45,7 @@ import { Stamps } from './time/stamps.ts';
 import { Transfers } from './transfers.ts';
 import { LongPolls } from './watch/long-polls.ts';
 import { NativePolls } from './watch/native-polls.ts';
+import { undoFilesOf } from '../../store/undo/undo-files.ts';
 
 /** The calls from the components back into the replica that owns them. */
 export interface PartsOwner {
@@ -125,7 +126,7 @@ export class ReplicaParts {
     this.busyPeriods = this.#buildBusyPeriods();
     this.redis = this.#buildRedis();
     this.flushes =
-      options.keptLog && new FlushRecorder(options.keptLog.flushes, stateMachine, wallMs);
+      options.keptLog && new FlushRecorder(undoFilesOf(options.keptLog), stateMachine, wallMs);
     this.#observeState();
     this.longPolls = this.#buildLongPolls();
     this.proposer = this.#buildProposer();

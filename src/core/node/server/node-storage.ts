@@ -30,6 +30,7 @@ import {
   type StorageIdentity,
 } from '../../log/storage/index.ts';
 import type { FaultyDisk } from './faulty-disk.ts';
+import { keepForUndo } from '../../store/undo/undo-files.ts';
 
 export interface OpenNodeStorageOptions {
   readonly layout: ClusterLayout;
@@ -58,8 +59,7 @@ export async function openNodeStorage(
     ...real,
     ports: options.disk?.wrap(real.ports) ?? real.ports,
     keptLogBytes: config.keptLogBytes,
-    keepForUndoMs: config.keepForUndoMs,
-    keepForUndoBytes: config.keepForUndoBytes,
+    retention: keepForUndo(config),
     logOptions: new LogOptions({ segmentBytes, sync }),
   }).catch((error: unknown) => {
     if (!(error instanceof ShortLogError)) throw error;
@@ -85,6 +85,7 @@ export function storageOptionsOf(options: {
     path,
     codec: bytesCodec,
     identity,
+    retention: keepForUndo(),
     lockText: `pid ${osPid}\nstart time ${startTime}\nboot id ${bootId}\n`,
     ports: {
       fileSystem: nodeFileSystem,

@@ -88,6 +88,7 @@ import { expectationOf, expectsGateway } from '../../store/kv/expectations.ts';
 import { OwnRequests } from '../../../features/hosts/access/own-requests.ts';
 import { ExpectationWriter } from '../../../features/redis/node/expectation-writer.ts';
 import { QueueWatch } from '../../../features/queues/node/queue-watch.ts';
+import { undoFilesOf } from '../../store/undo/undo-files.ts';
 
 export interface ServerNodeOptions {
   readonly layout: ClusterLayout;
@@ -846,7 +847,7 @@ export class ServerNode {
       recovered: this.#recovered,
       store: isLoading ? undefined : this.#describeStore(),
       archive: isLoading ? undefined : this.#describeArchive(seesAll),
-      undoableFlush: isLoading ? undefined : this.#storage.keptLog.flushes.undoable(),
+      undoableFlush: isLoading ? undefined : undoFilesOf(this.#storage.keptLog).undoable(),
       withoutQuorum: this.#quorum.withoutQuorum,
       isDiskFull: this.#replica.isDiskFull,
       whyNotListening: this.#network?.whyWaiting,

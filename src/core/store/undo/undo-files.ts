@@ -6,8 +6,9 @@
  * background, and a failure to write it costs only the undo (Y51).
  */
 
+import { assert } from '../../base/assert.ts';
 import { reasonOf } from '../../base/errors.ts';
-import { KEPT_LOG_SHARE } from '../../base/limits.ts';
+import { DEFAULT_KEEP_FOR_UNDO_MS, KEPT_LOG_SHARE } from '../../base/limits.ts';
 import type {
   FlushDropReason,
   KeptFlush,
@@ -15,37 +16,32 @@ import type {
   RecordedChange,
 } from '../wire/kept-flushes.ts';
 import type { UndoableFlush } from '../wire/node-status.ts';
-import type { AsyncFiles } from '../../base/platform/ports/async-files.ts';
 import { removing, type DiskCall } from '../../log/storage/directory/background-calls.ts';
 import {
   FLUSHES_FILE,
   replaceDataFile,
   snapshotFile,
 } from '../../log/storage/directory/data-directory.ts';
-import type { FlushBase, FlushRecord, RecordRow } from './flush-record.ts';
+import type { FoundRecord, KeptLog, RecoverRetention, RetainedLog, Retention } from '../../log/storage/kept/kept-log.ts';
+import { FlushRecord, type FlushBase, type RecordRow } from './flush-record.ts';
 import {
   segmentAt,
   seqOf,
   type KeptSegment,
-  type KeptSegments,
-  type KeptSegmentsOptions,
 } from '../../log/storage/kept/kept-segments.ts';
 import { planUndoFiles } from './plan-undo-files.ts';
 
-export interface UndoFilesOptions extends Omit<
-  KeptSegmentsOptions,
-  'found' | 'hasFlush' | 'chooseForUndo'
-> {
-  readonly asyncFiles: AsyncFiles | undefined;
-  /** The data directory. */
-  readonly path: string;
-  readonly seed: number;
+export interface UndoBounds {
+  /** How long to keep the state before a flush. Default: `DEFAULT_KEEP_FOR_UNDO_MS`. */
+  readonly keepForUndoMs?: number | undefined;
+  /** If set, this bound replaces the archive's, and exempts each database's latest flush instead of the largest ones (Y51). */
+  readonly keepForUndoBytes?: number | undefined;
+}
+
+interface UndoFilesOptions extends RetainedLog {
   readonly keepMs: number;
-  /** If set, this bound replaces `maxBytes`, and exempts each database's latest flush instead of the largest ones. */
   readonly keepBytes: number | undefined;
   readonly record: FlushRecord;
-  readonly segments: Pick<KeptSegments, 'release' | 'forgetDeleted'>;
-  readonly state: () => { readonly snapshotIdx: number; readonly decidedIdx: number };
 }
 
 /** What the files depend on outside the storage. */
@@ -58,7 +54,39 @@ export interface FlushOwner {
 /** Every status asks about the files, so the disk is checked at most this often. */
 const CHECK_INTERVAL_MS = 1_000;
 
-export class UndoFiles {
+/** Returns the `retention` option for the storage of a node. */
+export function keepForUndo(bounds: UndoBounds = {}): RecoverRetention {
+  const { keepForUndoMs: keepMs = DEFAULT_KEEP_FOR_UNDO_MS, keepForUndoBytes: keepBytes } = bounds;
+  return (found) => {
+    const record = readRecord(found);
+    return {
+      snapshotIndices: record.snapshotsBelow(found.state.snapshotIdx),
+      start: (log) => new UndoFiles({ ...log, keepMs, keepBytes, record }),
+    };
+  };
+}
+
+/** The storage must have been opened with `keepForUndo`. */
+export function undoFilesOf({ retention }: KeptLog): UndoFiles {
+  assert(retention instanceof UndoFiles, 'the storage keeps files for an undo');
+  return retention;
+}
+
+/** A node starts without a record that it cannot read, which costs only the undo (Y51). */
+function readRecord({ fileSystem, logger, file, seed, state }: FoundRecord): FlushRecord {
+  if (file === undefined) return new FlushRecord();
+  try {
+    const record = FlushRecord.decode(fileSystem.readFile(file), seed, state.acceptedIdx);
+    if (record?.isEmpty === false) return record;
+    fileSystem.remove(file);
+    if (record === undefined) logger?.warn('storage.flushRecordFailed', { reason: 'damaged' });
+  } catch (error) {
+    logger?.warn('storage.flushRecordFailed', { reason: reasonOf(error) });
+  }
+  return new FlushRecord();
+}
+
+export class UndoFiles implements Retention {
   readonly #options: UndoFilesOptions;
   readonly #record: FlushRecord;
   /** The sizes of the snapshots that only a flush needs, by index. */
@@ -94,6 +122,10 @@ export class UndoFiles {
   /** The disk space of the kept snapshots, which counts as free because a full disk removes them (D46). */
   get sizeBytes(): number {
     return [...this.#snapshots.values()].reduce((sum, each) => sum + each, this.#leavingBytes);
+  }
+
+  get isActive(): boolean {
+    return !this.#record.isEmpty;
   }
 
   get #flushes(): RecordRow[] {
@@ -142,7 +174,6 @@ export class UndoFiles {
     }
   }
 
-  /** Takes over a snapshot that a later one has replaced. Returns false if the caller must remove it. */
   adoptSnapshot(snapshotIdx: number): boolean {
     this.#useCurrentSnapshot();
     if (!this.#needsSnapshot(snapshotIdx)) return false;

@@ -23,6 +23,7 @@ import type { StoredState } from '../../../core/log/omnipaxos/model/storage-port
 import { InvariantViolation } from './invariant-violation.ts';
 import type { ObservedNode } from './observed-node.ts';
 import type { SnapshotFold } from './snapshot-fold.ts';
+import { keepForUndo } from '../../../core/store/undo/undo-files.ts';
 
 /** The contents of a log that was opened from a copy of a disk. */
 export interface AuditedLog {
@@ -46,7 +47,12 @@ export interface OpenForAuditOptions {
 export function openForAudit(options: OpenForAuditOptions): AuditedLog {
   const { fileSystem, path } = options;
   const storage = PersistentStorage.openHeld<Uint8Array>(
-    { ...options, codec: bytesCodec, ports: { fileSystem, ...IDLE_PORTS } },
+    {
+      ...options,
+      codec: bytesCodec,
+      retention: keepForUndo(),
+      ports: { fileSystem, ...IDLE_PORTS },
+    },
     {
       guard: { release: noPromise },
       directoryIdentity: fileSystem.status(path)?.identity ?? '',

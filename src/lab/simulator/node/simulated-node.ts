@@ -51,6 +51,7 @@ import type { ClusterPlan, RunPlan } from '../base/plan.ts';
 import { seededRandom, type Prng } from '../base/prng.ts';
 import { newStore, type NewStateMachine } from '../base/workload.ts';
 import { FIRST_WALL_MS, HostClocks } from './host-clocks.ts';
+import { keepForUndo } from '../../../core/store/undo/undo-files.ts';
 
 const DATA_PATH = '/data';
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
@@ -453,6 +454,7 @@ export class SimulatedNode implements ObservedNode {
         codec: bytesCodec,
         identity: { clusterId: CLUSTER_ID, pid: this.pid },
         tailCacheBytes,
+        retention: keepForUndo(),
         // No directory lock (D29) is needed, because a node runs only one process at a time.
         ports: {
           fileSystem,

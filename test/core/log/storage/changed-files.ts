@@ -11,6 +11,7 @@ import { MemoryFileSystem } from '../../../support/memory-file-system.ts';
 import { entry, StorageBench, texts } from '../../../support/storage-bench.ts';
 import { readSnapshot, snapshotChunks, writeSnapshot } from '../../../support/write-snapshot.ts';
 import { settle } from './deleted-files.ts';
+import { undoFilesOf } from '../../../../src/core/store/undo/undo-files.ts';
 
 type Log = Awaited<ReturnType<StorageBench['open']>>;
 /** The contents of a file or folder by path. A folder has no bytes, and precedes its files. */
@@ -143,9 +144,9 @@ export class RunningLog {
       host: { wallMs: nowMs, bootId: undefined, uptimeMs: nowMs },
     });
     await this.append(15);
-    this.log.keptLog.flushes.add(changeAt(this.confirmedCount - 1));
+    undoFilesOf(this.log.keptLog).add(changeAt(this.confirmedCount - 1));
     await this.compact(this.confirmedCount);
-    this.log.keptLog.flushes.describe();
+    undoFilesOf(this.log.keptLog).describe();
     await settle();
     await readKeptEntries(this.log);
   }
@@ -186,7 +187,7 @@ export class RunningLog {
     const anchor = this.#clock.load();
     assert.equal(anchor?.reading.logMs, anchor?.host.uptimeMs, 'the anchor was never saved');
     const appliedIdx = (): number => this.confirmedCount;
-    log.keptLog.flushes.attach({
+    undoFilesOf(log.keptLog).attach({
       appliedIdx,
       forgottenIdx: () => 0,
       wallMs: () => 1_000 * appliedIdx(),

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 
 import { MAX_RECORDED_CHANGES } from '../../../../src/core/base/limits.ts';
-import { listDataDirectory } from '../../../../src/core/log/storage/index.ts';
+import { listDataDirectory, PersistentStorage } from '../../../../src/core/log/storage/index.ts';
 import { FlushRecord } from '../../../../src/core/store/undo/flush-record.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { changeAt, KeptRun, numbers } from '../../../support/kept-run.ts';
+import { StorageBench } from '../../../support/storage-bench.ts';
 import * as stories from './flush-stories.ts';
 
 const { DAY_MS, flushed } = stories;
@@ -42,6 +43,13 @@ it("a leader's clock that is ahead does not prolong the day", async () => {
   const run = await KeptRun.open({ hasArchive: false });
   await run.change(0, { timeMs: 400 * DAY_MS });
   expect(run.flushes.undoable()?.untilMs).toBe(DAY_MS);
+});
+
+it('a storage without a retention leaves the files of a flush in place', async () => {
+  const fileSystem = (await flushed()).bench.fileSystem.copy();
+  const { options } = new StorageBench({ fileSystem });
+  await (await PersistentStorage.open({ ...options, retention: undefined })).close();
+  expect(keptOf(await KeptRun.open({ fileSystem, hasArchive: false }))).toEqual([10]);
 });
 
 it('a time of 0 keeps nothing, and removes what was kept', async () => {

@@ -98,23 +98,6 @@ export interface PersistentStorageSettings<T> {
   readonly lockText?: string | undefined;
 }
 
-export interface PersistentStorageOptions<T> extends PersistentStorageSettings<T> {
-  readonly ports: StoragePorts;
-  /** The most compacted log to keep for an archive. Default: `DEFAULT_KEPT_LOG_BYTES`. */
-  readonly keptLogBytes?: number | undefined;
-  /** How long to keep the state before a flush. Default: `DEFAULT_KEEP_FOR_UNDO_MS`. */
-  readonly keepForUndoMs?: number | undefined;
-  /** The bound on the files for an undo, apart from each database's latest flush (Y51). */
-  readonly keepForUndoBytes?: number | undefined;
-  /**
-   * Whether to copy arguments and results, for callers that may modify them. omnikv's own nodes
-   * never modify them.
-   */
-  readonly isCopying?: boolean | undefined;
-  /** Adapts the advice of an open log's errors for a reader who has no cluster. */
-  readonly advise?: (<Thrown>(error: Thrown) => Thrown) | undefined;
-}
-
 /** Throws OMNIKV_INVALID_CONFIG for a field that `PersistentStorageSettings` lacks. */
 export function rejectUnknownSettings(settings: object): void {
   const known = ['path', 'logOptions', 'codec', 'identity', 'tailCacheBytes', 'lockText'];

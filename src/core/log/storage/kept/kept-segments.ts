@@ -4,7 +4,8 @@
  * A kept segment is renamed from `.seg` to `.kept`, so recovery never reads it, and it may be damaged
  * or deleted at any time. At the bound, the newest segments are given up: an archive can use only the
  * entries that continue its own. Of several archives, the one that is furthest behind loses first (Y40).
- * The segments that the undo of a flush needs have bounds of their own (Y51), so they cause no gap.
+ * The segments that the retention needs, for the undo of a flush, have bounds of their own (Y51),
+ * so they cause no gap.
  */
 
 import { KEPT_LOG_SHARE } from '../../../base/limits.ts';
@@ -24,6 +25,13 @@ export interface KeptSegment extends SegmentFile {
   readonly sizeBytes: number;
 }
 
+export interface SegmentRetention {
+  /** False if no segment can be needed. */
+  readonly isActive: boolean;
+  /** Returns the numbers of the compacted segments that must stay. */
+  choose(kept: readonly KeptSegment[]): ReadonlySet<number>;
+}
+
 export interface KeptSegmentsOptions {
   readonly fileSystem: FileSystem;
   readonly calls: BackgroundCalls;
@@ -34,9 +42,7 @@ export interface KeptSegmentsOptions {
   readonly maxBytes: number;
   /** The space above the disk's reserve, including that of the kept segments. */
   readonly spareBytes: () => number | undefined;
-  readonly hasFlush: () => boolean;
-  /** Returns the numbers of the segments that stay for the undo of a flush. */
-  readonly chooseForUndo: (kept: readonly KeptSegment[]) => ReadonlySet<number>;
+  readonly retention: () => SegmentRetention | undefined;
   /** Called with a disk error, which must stop the storage (D17). */
   readonly failed: (error: Error) => void;
 }
@@ -70,7 +76,7 @@ export class KeptSegments {
   #leavingBytes = 0;
   #fromIndices = [0];
   #isWanted: () => boolean | undefined = () => undefined;
-  #undoSeqs: ReadonlySet<number> = new Set();
+  #retainedSeqs: ReadonlySet<number> | undefined;
   #hasWarned = false;
 
   constructor(options: KeptSegmentsOptions) {
@@ -88,7 +94,7 @@ export class KeptSegments {
    * @internal
    */
   get archiveBytes(): number {
-    return sizeOf(this.#kept.filter(({ seq }) => !this.#undoSeqs.has(seq)));
+    return sizeOf(this.#kept.filter(({ seq }) => !this.#retainedSeqs?.has(seq)));
   }
 
   get limitBytes(): number {
@@ -116,14 +122,14 @@ export class KeptSegments {
 
   /** Takes over a segment that has just left the log. Returns false if the caller must remove it. */
   adopt(path: string): boolean {
-    const hasFlush = this.#options.hasFlush();
+    const isRetaining = this.#options.retention()?.isActive === true;
     const { fileSystem } = this.#options;
     const segment = segmentAt(path)!;
     const isForArchive = this.#isWanted() === true && segment.seq >= this.#firstNeededSeq();
-    if (!isForArchive && !hasFlush) return false;
+    if (!isForArchive && !isRetaining) return false;
     const sizeBytes = fileSystem.status(path)?.sizeBytes ?? 0;
     const candidate = { ...segment, sizeBytes };
-    const others = this.#notForUndo([...this.#kept, candidate]);
+    const others = this.#notRetained([...this.#kept, candidate]);
     if (!isForArchive && others.includes(candidate)) return false;
     const excess = this.#beyondLimit(this.#neededByArchive(others));
     if (excess.includes(candidate)) {
@@ -138,13 +144,13 @@ export class KeptSegments {
       throw error;
     }
     this.#kept.push({ ...segment, path: keptPath, sizeBytes });
-    if (excess.length > 0 || hasFlush) this.release();
+    if (excess.length > 0 || isRetaining) this.release();
     return true;
   }
 
   /** Starts to remove the segments that are no longer needed, and those beyond a bound. */
   release(): void {
-    const others = this.#notForUndo(this.#kept);
+    const others = this.#notRetained(this.#kept);
     if (others.length === 0) return;
     const needed = this.#neededByArchive(others);
     const excess = this.#beyondLimit(needed);
@@ -169,9 +175,9 @@ export class KeptSegments {
     this.#kept = this.#kept.filter(({ path }) => fileSystem.status(path) !== undefined);
   }
 
-  #notForUndo(segments: readonly KeptSegment[]): KeptSegment[] {
-    const seqs = (this.#undoSeqs = this.#options.chooseForUndo(segments));
-    return segments.filter(({ seq }) => !seqs.has(seq));
+  #notRetained(segments: readonly KeptSegment[]): KeptSegment[] {
+    const seqs = (this.#retainedSeqs = this.#options.retention()?.choose(segments));
+    return segments.filter(({ seq }) => !seqs?.has(seq));
   }
 
   #neededByArchive(segments: readonly KeptSegment[]): KeptSegment[] {

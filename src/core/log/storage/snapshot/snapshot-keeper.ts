@@ -11,7 +11,7 @@ import { BackgroundCalls } from '../directory/background-calls.ts';
 import { logPathOf, requireSnapshots } from '../directory/data-directory.ts';
 import type { DiskReserve } from '../directory/disk-reserve.ts';
 import type { DirectoryIdentity } from '../format/identity.ts';
-import type { UndoFiles } from '../../../store/undo/undo-files.ts';
+import type { Retention } from '../kept/kept-log.ts';
 import { LogTrimmer, type LogTrimmerOptions, type Trim } from './log-trimmer.ts';
 import type { StoragePorts } from '../format/persistent-storage-config.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
@@ -33,7 +33,7 @@ export interface SnapshotKeeperOptions extends Pick<
    */
   readonly areSnapshotsRequired: boolean;
   readonly reserve: DiskReserve;
-  readonly flushes: Pick<UndoFiles, 'snapshotBegins' | 'adoptSnapshot'>;
+  readonly retention: Retention | undefined;
   /** Returns what the current state of the log allows to be removed. */
   readonly covered: () => Trim;
 }
@@ -74,14 +74,14 @@ export class SnapshotKeeper implements SnapshotStore {
       syncLog,
       failed,
       removeSnapshotsBefore: (snapshotIdx) =>
-        this.#files.removeBefore(snapshotIdx, (idx) => options.flushes.adoptSnapshot(idx)),
+        this.#files.removeBefore(snapshotIdx, (idx) => options.retention?.adoptSnapshot(idx) ?? false),
     });
   }
 
   create(snapshotIdx: LogIndex): SnapshotWriter {
     const { snapshotIdx: namedIdx } = this.#options.covered();
     assert(snapshotIdx >= Math.max(namedIdx, 1), 'the log names a later snapshot');
-    this.#options.flushes.snapshotBegins(snapshotIdx);
+    this.#options.retention?.snapshotBegins(snapshotIdx);
     return this.#files.create(snapshotIdx, { isNamed: snapshotIdx === namedIdx });
   }
 

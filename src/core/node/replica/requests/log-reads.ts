@@ -28,6 +28,7 @@ import type { Stamps } from '../time/stamps.ts';
 import type { FeatureLevels } from './feature-levels.ts';
 import { DISK_FULL } from './proposer.ts';
 import { refuse, type Refusal, type Waiter } from './request.ts';
+import { undoFilesOf } from '../../../store/undo/undo-files.ts';
 
 export type ArchiveRequest = RequestOf<
   'decidedLog' | 'logPage' | 'forgetArchive' | 'keptFlushes' | 'forgetFlushes'
@@ -100,7 +101,8 @@ export class LogReads {
   }
 
   #describeFlushes(waiter: Waiter): void {
-    const record = this.#options.keptLog?.flushes.describe();
+    const { keptLog } = this.#options;
+    const record = keptLog && undoFilesOf(keptLog).describe();
     if (record === undefined) refuse(waiter, NOT_THE_STORE);
     else waiter.sink.reply(waiter.requestId, { kind: 'keptFlushes', record });
   }
