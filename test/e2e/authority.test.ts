@@ -8,7 +8,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { bytesOfHex } from '../../src/core/base/bytes.ts';
 import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
-import type { Credentials, Identity } from '../../src/core/base/identity.ts';
+import type { Credentials } from '../../src/core/transport/credentials.ts';
+import type { Identity } from '../../src/core/base/identity.ts';
 import {
   createKey,
   formatInvitation,

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { bytesOfHex } from '../../src/core/base/bytes.ts';
 import { parseTcpEndpoint } from '../../src/core/base/endpoint.ts';
-import type { Credentials } from '../../src/core/base/identity.ts';
+import type { Credentials } from '../../src/core/transport/credentials.ts';
 import {
   keyIdOf,
   readCredentials,

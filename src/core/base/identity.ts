@@ -42,18 +42,6 @@ export type CertifiedIdentity = Identity & { readonly issuer?: string | undefine
  */
 export type Caller = CertifiedIdentity & { readonly isLocal: boolean };
 
-/** A private key with its certificate, and the authorities that the holder trusts. */
-export interface Credentials {
-  readonly identity: Identity;
-  /**
-   * Set for a restored cluster of `replicate`, which keeps the old certificates. They then name
-   * another cluster id than its handshakes do (F13).
-   */
-  readonly isInherited?: true;
-  /** Returns the PEM strings. This is a method so that printing the object cannot show the key. */
-  pem(): { readonly key: string; readonly cert: string; readonly ca: readonly string[] };
-}
-
 /** Whether this is the name of an authority that omnikv created, and not of one that an operator added. */
 export function isAuthorityName(name: string): boolean {
   return name.startsWith('omnikv ');

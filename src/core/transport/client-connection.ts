@@ -25,7 +25,7 @@ import type { CloseReason } from './close-reason.ts';
 import { describeCloseReason } from './close-reason.ts';
 import type { DialFailure, DialHandlers, DialOptions } from './dial.ts';
 import { formatEndpoint, type Endpoint } from '../base/endpoint.ts';
-import type { Credentials } from '../base/identity.ts';
+import type { Credentials } from './credentials.ts';
 import { dial } from './dial.ts';
 import { dialOrForward, type Detour } from './dial-or-forward.ts';
 import type { FrameSocket } from './frame-socket.ts';

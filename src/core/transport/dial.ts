@@ -11,11 +11,8 @@
  */
 
 import { createConnection, type Socket } from 'node:net';
-import type { SecureContext, TLSSocket } from 'node:tls';
 
 import { hasEqualBytes, hexOf } from '../base/bytes.ts';
-import { reasonOf } from '../base/errors.ts';
-import { describeIdentity, type Credentials } from '../base/identity.ts';
 import {
   HANDSHAKE_TIMEOUT_MS,
   MAX_HANDSHAKE_BYTES,
@@ -27,38 +24,19 @@ import type { Scheduler } from '../base/platform/ports/index.ts';
 import type { Acceptance, Hello, HelloReply, RejectionReason } from '../store/wire/index.ts';
 import { decodeHelloReply, encodeHello } from '../store/wire/index.ts';
 import { FRAME_KIND } from '../log/wire/frame.ts';
-import type { Endpoint, TcpEndpoint } from '../base/endpoint.ts';
+import type { Endpoint } from '../base/endpoint.ts';
 import type { CloseReason } from './close-reason.ts';
+import type { ConnectFailure, Credentials, NodeTarget } from './credentials.ts';
 import { FrameSocket } from './frame-socket.ts';
-import type { HostResolver } from '../../features/hosts/tls/host-resolver.ts';
-import { systemResolver } from '../../features/hosts/tls/system-resolver.ts';
-import type { TcpConnectOptions } from '../../features/hosts/tls/tcp-connect.ts';
-import {
-  connectTls,
-  contextOf,
-  describeTlsError,
-  isNotTls,
-  type TlsConnectHandlers,
-} from '../../features/hosts/tls/tls-connect.ts';
-import {
-  authenticate,
-  forwardingProtocol,
-  forwardingTarget,
-  type CertificateProblem,
-} from '../../features/hosts/tls/tls-context.ts';
 import { checkSocketPath } from './unix-address.ts';
 
-export interface DialOptions {
+export interface DialOptions extends Pick<
+  NodeTarget,
+  'isForwarded' | 'onAddress' | 'onCertificate'
+> {
   readonly endpoint: Endpoint;
   /** Required for a TCP endpoint. */
   readonly credentials?: Credentials | undefined;
-  /** Default: the system's resolver. */
-  readonly resolver?: HostResolver | undefined;
-  readonly onAddress?: TcpConnectOptions['onAddress'];
-  /** Called if the other end presents an omnikv certificate, whether or not it is accepted. */
-  readonly onCertificate?: (() => void) | undefined;
-  /** Whether any node may answer at the TCP endpoint, and is to forward the connection (N30). */
-  readonly isForwarded?: boolean | undefined;
   readonly hello: Hello;
   /**
    * The membership that the remote node must also have (M12). Undefined for a client, and for a
@@ -73,21 +51,7 @@ const FROZEN =
   'although its host accepts connections; the process may be paused, or blocked by a stalled disk';
 
 export type DialFailure =
-  | {
-      readonly kind: 'unreachable';
-      readonly detail: string;
-      /** The host accepted the TCP connection, and the process stayed silent. */
-      readonly isFrozen?: true;
-      readonly hasNoListener?: boolean | undefined;
-    }
-  /** Another cluster or another node answered. */
-  | { readonly kind: 'wrongNode'; readonly detail: string }
-  /** This end has no certificate, or does not accept that of the other end. */
-  | {
-      readonly kind: 'certificate';
-      readonly detail: string;
-      readonly problem?: CertificateProblem['problem'];
-    }
+  | ConnectFailure
   | { readonly kind: 'otherMembership'; readonly detail: string }
   | { readonly kind: 'rejected'; readonly reason: RejectionReason; readonly detail: string }
   | { readonly kind: 'protocolError'; readonly detail: string };
@@ -107,7 +71,7 @@ export interface DialHandlers {
  * every other failure is reported through `onFailed`.
  */
 export function dial(options: DialOptions, handlers: DialHandlers): () => void {
-  const { endpoint, scheduler } = options;
+  const { endpoint, credentials, scheduler } = options;
   if (endpoint.kind === 'unix') checkSocketPath(endpoint.path);
   const timeoutMs =
     options.timeoutMs ??
@@ -129,9 +93,7 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
     if (isOver) return;
     cancel();
     // The address may have passed to another node or program, which accepts connections too.
-    if (endpoint.kind === 'tcp') {
-      (options.resolver ?? systemResolver()).refresh(endpoint.host, connectedAddress);
-    }
+    if (endpoint.kind === 'tcp') credentials?.dialler.noteFailure(endpoint, connectedAddress);
     handlers.onFailed(failure);
   };
   const timer = scheduler.after(timeoutMs, () => {
@@ -159,77 +121,21 @@ export function dial(options: DialOptions, handlers: DialHandlers): () => void {
     socket.flush();
   };
   if (endpoint.kind === 'unix') greet(createConnection(endpoint.path), options.hello);
-  else abort = connectToNode({ ...options, endpoint, onAddress }, greet, fail);
-  return cancel;
-}
-
-/** Opens a TLS connection, and passes it to `greet` with a hello for the node that answered. */
-function connectToNode(
-  options: DialOptions & { readonly endpoint: TcpEndpoint },
-  greet: (socket: Socket, hello: Hello) => void,
-  fail: (failure: DialFailure) => void,
-): () => void {
-  const { credentials, hello, scheduler } = options;
-  let secureContext: SecureContext;
-  try {
-    if (credentials === undefined) throw new Error('there is none');
-    secureContext = contextOf(credentials);
-  } catch (error) {
-    // OpenSSL rejects some keys that decode well, such as weak ones.
-    const detail = `this end cannot use its certificate: ${reasonOf(error)}`;
+  else if (credentials === undefined) {
+    const detail = 'this end cannot use its certificate: there is none';
     scheduler.defer(() => fail({ kind: 'certificate', detail }));
-    return () => undefined;
+    abort = () => undefined;
+  } else {
+    const { hello } = options;
+    const clusterId = credentials.isInherited
+      ? credentials.identity.clusterId
+      : hexOf(hello.clusterId);
+    abort = credentials.dialler.connect(
+      { ...options, endpoint, credentials, clusterId, pid: hello.to, onAddress },
+      { onConnected: (socket, to) => greet(socket, { ...hello, to }), onFailed: fail },
+    );
   }
-  /** Calls `next` only if the certificate is that of node `pid`, or of any node if `pid` is 0. */
-  const expecting = (
-    pid: number,
-    next: (socket: TLSSocket, pid: number) => void,
-  ): TlsConnectHandlers => ({
-    onSecure(socket) {
-      const found = authenticate(socket, certifiedClusterOf(options));
-      const isOmnikv = !('problem' in found) || !['missing', 'unnamed'].includes(found.problem);
-      if (isOmnikv) options.onCertificate?.();
-      if (!('problem' in found) && found.role === 'node' && [0, found.pid].includes(pid)) {
-        next(socket, found.pid);
-        return;
-      }
-      // Let the handshake's last message leave, so that the other end can log who called.
-      socket.end(() => socket.destroy());
-      if (!('problem' in found))
-        fail({ kind: 'wrongNode', detail: `${describeIdentity(found)} answered in its place` });
-      else fail({ kind: 'certificate', detail: found.detail, problem: found.problem });
-    },
-    onFailed(error) {
-      if (isNotTls(error)) fail({ kind: 'certificate', detail: 'it does not speak TLS 1.3' });
-      else
-        fail({
-          kind: 'unreachable',
-          detail: describeTlsError(error),
-          hasNoListener: hasNoListener(error),
-        });
-    },
-  });
-  const atNode = expecting(hello.to, (socket, to) => greet(socket, { ...hello, to }));
-  if (options.isForwarded !== true) return connectTls(options, { secureContext }, atNode);
-  let cancel = connectTls(
-    options,
-    { secureContext, ALPNProtocols: [forwardingProtocol(hello.to)] },
-    expecting(0, (socket, pid) => {
-      if (pid === hello.to) greet(socket, hello);
-      else if (forwardingTarget(socket) !== undefined) {
-        cancel = connectTls({ socket }, { secureContext }, atNode);
-      } else {
-        socket.end(() => socket.destroy());
-        fail({ kind: 'unreachable', detail: `node ${pid} is too old to forward connections` });
-      }
-    }),
-  );
-  return () => cancel();
-}
-
-/** The cluster id that the server's certificate must name. */
-function certifiedClusterOf({ credentials, hello }: DialOptions): string {
-  return credentials?.isInherited ? credentials.identity.clusterId : hexOf(hello.clusterId);
+  return cancel;
 }
 
 /** Validates the server's reply to our hello. */

@@ -36,7 +36,7 @@ import {
   TCP_RETRY_MS,
   TICK_MS,
 } from '../base/limits.ts';
-import type { Credentials } from '../base/identity.ts';
+import type { Credentials } from './credentials.ts';
 import type { Membership } from '../base/membership.ts';
 import type { Pid } from '../log/omnipaxos/model/ballot.ts';
 import type { Clock, Random, Scheduler, Timer } from '../base/platform/ports/index.ts';

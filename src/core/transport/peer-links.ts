@@ -14,7 +14,7 @@
  */
 
 import type { Endpoint } from '../base/endpoint.ts';
-import type { Credentials } from '../base/identity.ts';
+import type { Credentials } from './credentials.ts';
 import type { Membership } from '../base/membership.ts';
 import type { Pid } from '../log/omnipaxos/model/ballot.ts';
 import type { Clock, Logger, Random, Scheduler } from '../base/platform/ports/index.ts';

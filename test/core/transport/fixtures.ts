@@ -25,7 +25,7 @@ import type { Hello } from '../../../src/core/store/wire/index.ts';
 import { PROTOCOL_VERSIONS } from '../../../src/core/store/wire/index.ts';
 import { encodePeerMessage } from '../../../src/core/log/wire/peer-codec.ts';
 import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.ts';
-import type { Credentials } from '../../../src/core/base/identity.ts';
+import type { Credentials } from '../../../src/core/transport/credentials.ts';
 import type { AccessGate } from '../../../src/core/transport/access-gate.ts';
 
 export const CLUSTER = new Uint8Array(16).fill(7);

@@ -10,7 +10,7 @@
 import { formatEndpoint, readTcpEndpoint } from '../../base/endpoint.ts';
 import type { Endpoint, Endpoints, TcpEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
-import type { Credentials } from '../../base/identity.ts';
+import type { Credentials } from '../../transport/credentials.ts';
 import type { MemberAddress } from '../../store/wire/client-messages.ts';
 
 export interface MemberList {

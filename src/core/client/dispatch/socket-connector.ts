@@ -3,7 +3,7 @@
 import { bytesOfHex } from '../../base/bytes.ts';
 import type { Endpoint, Endpoints } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
-import type { Credentials } from '../../base/identity.ts';
+import type { Credentials } from '../../transport/credentials.ts';
 import type { Scheduler } from '../../base/platform/ports/index.ts';
 import { ClientConnection } from '../../transport/client-connection.ts';
 import { versionOfRequest } from '../../store/wire/requests.ts';

@@ -8,7 +8,7 @@ import { AddressBook, type MemberList } from '../../client/dispatch/address-book
 import type { ClusterLayout } from '../../config/cluster-layout.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
-import type { Credentials } from '../../base/identity.ts';
+import type { Credentials } from '../../transport/credentials.ts';
 import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file-system.ts';
 import {
   isRemote,

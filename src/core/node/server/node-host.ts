@@ -11,7 +11,7 @@ import { recoverNodes, type Audience } from '../../base/advice/index.ts';
 import { errorIdOf, OmnikvError } from '../../base/errors.ts';
 import type { OmniPaxosConfig } from '../../log/config/omnipaxos-config.ts';
 import { formatEndpoint, type Endpoint } from '../../base/endpoint.ts';
-import type { Credentials } from '../../base/identity.ts';
+import type { Credentials } from '../../transport/credentials.ts';
 import type { KvStateMachine } from '../../store/kv/index.ts';
 import { MAX_INIT_NODES, SHUTDOWN_DRAIN_MS } from '../../base/limits.ts';
 import type { Membership } from '../../base/membership.ts';

@@ -6,7 +6,7 @@
  */
 
 import { reasonOf } from '../../../core/base/errors.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import {
   describeAuthority,
   isOwnAuthority,
@@ -68,7 +68,7 @@ export class FormerCertificates {
     const { key, cert, ca } = credentials.pem();
     // An authority that the operator has added to `tls/ca.pem` must end when it is removed there.
     const pem = { key, cert, ca: ca.filter(isOwnAuthority) };
-    const added = withNames({ identity: credentials.identity, pem: () => pem });
+    const added = withNames({ ...credentials, pem: () => pem });
     const entries = [...this.#entries.filter(({ issuer }) => issuer !== added.issuer), added];
     const texts = entries.map((entry) => {
       const own = entry.credentials.pem();

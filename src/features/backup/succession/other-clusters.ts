@@ -1,7 +1,7 @@
 /** Connects the search for successors, predecessors, siblings and abandoned halves to a node's port and files. */
 
 import { OmnikvError } from '../../../core/base/errors.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import { describeAuthority, readNodeCredentials } from '../../hosts/certificates/index.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { AuditLog } from '../../../core/base/platform/audit-log.ts';

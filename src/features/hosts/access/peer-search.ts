@@ -7,7 +7,7 @@
 
 import { bytesOfHex } from '../../../core/base/bytes.ts';
 import { formatEndpoint, parseTcpEndpoint, type TcpEndpoint } from '../../../core/base/endpoint.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import type { Scheduler, Timer } from '../../../core/base/platform/ports/index.ts';
 import { ClientConnection } from '../../../core/transport/client-connection.ts';
 import type { PeerLinks } from '../../../core/transport/peer-links.ts';

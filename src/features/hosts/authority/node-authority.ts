@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import type { Caller } from '../../../core/base/identity.ts';
 import { AUTHORITY_LOCK_MS, ROTATION_RETRY_MS } from '../../../core/base/limits.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import {
   AuthorityDirectory,
   createKey,

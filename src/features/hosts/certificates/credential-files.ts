@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 
 import { hasCode } from '../../../core/base/errors.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import { nameTaken } from '../../../core/base/name-taken.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { systemError } from '../../../core/base/system-error.ts';

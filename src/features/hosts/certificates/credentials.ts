@@ -7,7 +7,8 @@ import type { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
+import { tlsDialler } from '../tls/tls-dialler.ts';
 import { identityOfCertificate } from './certificate-fields.ts';
 
 const MAX_PEM_FILE_BYTES = 64 * 1024;
@@ -43,7 +44,7 @@ export function parseCredentials(pem: string, source: string): Credentials {
     throw unusable(source, 'the certificate of the authority that signed it is missing');
   }
   const strings = { key, cert: own.toString(), ca: authorities.map((ca) => ca.toString()) };
-  return { identity, pem: () => strings };
+  return { identity, dialler: tlsDialler(), pem: () => strings };
 }
 
 /** Returns the PEM blocks whose label ends with `label`. */

@@ -2,7 +2,7 @@
 
 import { bytesOfHex } from '../../../core/base/bytes.ts';
 import type { Endpoint } from '../../../core/base/endpoint.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import type { LiveNode } from '../../../core/base/live-node.ts';
 import type { Scheduler, Timer } from '../../../core/base/platform/ports/index.ts';
 import { ClientConnection } from '../../../core/transport/client-connection.ts';

@@ -14,7 +14,8 @@ import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { NetworkConfig } from '../../../core/config/network-config.ts';
 import { formatEndpoint, parseTcpEndpoint } from '../../../core/base/endpoint.ts';
 import { reasonOf } from '../../../core/base/errors.ts';
-import type { Credentials, Identity } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
+import type { Identity } from '../../../core/base/identity.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
 import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../../core/base/limits.ts';
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
@@ -31,10 +32,7 @@ import {
 import type { PskService } from '../port/psk-service.ts';
 import { contextOf } from '../tls/tls-connect.ts';
 import type { CertificateProblem } from '../tls/tls-context.ts';
-import {
-  TlsListener,
-  type TlsListenerCounters,
-} from '../port/tls-listener.ts';
+import { TlsListener, type TlsListenerCounters } from '../port/tls-listener.ts';
 
 export interface NodeNetworkOptions {
   readonly layout: ClusterLayout;

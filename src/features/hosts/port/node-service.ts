@@ -7,7 +7,8 @@
 
 import type { TcpEndpoint } from '../../../core/base/endpoint.ts';
 import type { OmnikvError } from '../../../core/base/errors.ts';
-import type { CertifiedIdentity, Credentials, NodeIdentity } from '../../../core/base/identity.ts';
+import type { CertifiedIdentity, NodeIdentity } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import { MAX_PSK_FRAME_BYTES } from '../../../core/base/limits.ts';
 import { FRAME_KIND } from '../../../core/log/wire/frame.ts';
 import { decodePskReply, encodePskRequest } from '../../../core/store/wire/psk-codec.ts';

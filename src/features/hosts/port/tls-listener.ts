@@ -17,7 +17,8 @@ import type { SecureContext, Server as TlsServer, TLSSocket } from 'node:tls';
 import { hasEqualBytes } from '../../../core/base/bytes.ts';
 import type { TcpEndpoint } from '../../../core/base/endpoint.ts';
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
-import type { CertifiedIdentity, Credentials } from '../../../core/base/identity.ts';
+import type { CertifiedIdentity } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import {
   HANDSHAKE_TIMEOUT_MS,
   MAX_HANDSHAKE_BYTES,

@@ -3,7 +3,7 @@
 import { advice, omnikv } from '../../../core/base/advice/index.ts';
 import { formatEndpoint, parseTcpEndpoint } from '../../../core/base/endpoint.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import { RENEWAL_CALL_TIMEOUT_MS, ROTATION_RETRY_MS } from '../../../core/base/limits.ts';
 import { systemError } from '../../../core/base/system-error.ts';
 import { readCredentials, renewedFile, type RenewalAnswer } from '../certificates/index.ts';

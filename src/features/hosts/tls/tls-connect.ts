@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions, SecureContext, TLSSocket } from 'node:tls';
 
 import { isError } from '../../../core/base/errors.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import { TcpConnect, type TcpConnectOptions } from './tcp-connect.ts';
 import { contextOptions, loadTls } from './tls-context.ts';
 

@@ -3,12 +3,8 @@
 import type * as Tls from 'node:tls';
 
 import { identityOfCertificate } from '../certificates/certificate-fields.ts';
-import {
-  describeIdentity,
-  type Credentials,
-  type Identity,
-  type NodeIdentity,
-} from '../../../core/base/identity.ts';
+import { describeIdentity, type Identity, type NodeIdentity } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 
 /** Loads `node:tls` on first use, so that a process that uses no TCP never pays for it. */
 export function loadTls(): typeof Tls {

@@ -86,11 +86,7 @@ export function handshakeOf(settings: Handshake, { origin, founders }: Admission
   const text = `omnikv restored ${Object.values(founders).join()}`;
   return {
     clusterId: createHash('sha256').update(text).digest('hex').slice(0, 32),
-    credentials: credentials && {
-      identity: credentials.identity,
-      isInherited: true,
-      pem: () => credentials.pem(),
-    },
+    credentials: credentials && { ...credentials, isInherited: true },
   };
 }
 

@@ -15,7 +15,7 @@ import {
   unixEndpoint,
   type Endpoint,
 } from '../../../core/base/endpoint.ts';
-import type { Credentials } from '../../../core/base/identity.ts';
+import type { Credentials } from '../../../core/transport/credentials.ts';
 import {
   DEFAULT_COMMAND_TIMEOUT_MS,
   DEFAULT_ELECTION_TICK_TIMEOUT,

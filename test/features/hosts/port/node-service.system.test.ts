@@ -3,7 +3,8 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { tcpEndpoint } from '../../../../src/core/base/endpoint.ts';
-import type { Credentials, Identity } from '../../../../src/core/base/identity.ts';
+import type { Credentials } from '../../../../src/core/transport/credentials.ts';
+import type { Identity } from '../../../../src/core/base/identity.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import { nodeClock } from '../../../../src/core/base/platform/node/node-clock.ts';
 import { nodeScheduler as scheduler } from '../../../../src/core/base/platform/node/node-scheduler.ts';

@@ -13,7 +13,8 @@ import {
 } from '../../../../src/features/hosts/certificates/index.ts';
 import { tcpEndpoint, type TcpEndpoint } from '../../../../src/core/base/endpoint.ts';
 import type { OmnikvError } from '../../../../src/core/base/errors.ts';
-import type { Credentials, Identity } from '../../../../src/core/base/identity.ts';
+import type { Credentials } from '../../../../src/core/transport/credentials.ts';
+import type { Identity } from '../../../../src/core/base/identity.ts';
 import { nodeClock } from '../../../../src/core/base/platform/node/node-clock.ts';
 import { nodeScheduler } from '../../../../src/core/base/platform/node/node-scheduler.ts';
 import { ClientConnection } from '../../../../src/core/transport/client-connection.ts';
@@ -72,7 +73,7 @@ export function testKeys(): Promise<Keys> {
 
 /** The key and certificate of `own`, with the authorities that `other` trusts. */
 export function trusting(own: Credentials, other: Credentials): Credentials {
-  return { identity: own.identity, pem: () => ({ ...own.pem(), ca: other.pem().ca }) };
+  return { ...own, pem: () => ({ ...own.pem(), ca: other.pem().ca }) };
 }
 
 export interface TlsNode extends TestNode {

@@ -13,6 +13,7 @@ import { callWithPsk } from '../../../../src/features/hosts/port/psk-call.ts';
 import type { PskService } from '../../../../src/features/hosts/port/psk-service.ts';
 import { TlsListener } from '../../../../src/features/hosts/port/tls-listener.ts';
 import { HostResolver } from '../../../../src/features/hosts/tls/host-resolver.ts';
+import { tlsDialler } from '../../../../src/features/hosts/tls/tls-dialler.ts';
 import {
   decodeHelloReply,
   encodeClientRequest,
@@ -124,9 +125,10 @@ describe('a caller with a certificate', () => {
         });
       },
     });
-    const target = { endpoint: tcpEndpoint('db2', endpoint.port), credentials: keys.writer };
+    const credentials = { ...keys.writer, dialler: tlsDialler(resolver) };
+    const target = { endpoint: tcpEndpoint('db2', endpoint.port), credentials };
     const failure = await new Promise((onFailed) => {
-      dial({ ...target, resolver, hello: hello(0, 2), scheduler }, { onOpen: onFailed, onFailed });
+      dial({ ...target, hello: hello(0, 2), scheduler }, { onOpen: onFailed, onFailed });
     });
     expect([failure, lookupCount]).toMatchObject([{ kind: 'wrongNode' }, 2]);
   });
@@ -145,7 +147,7 @@ describe('a caller with a certificate', () => {
 
   it('fails with an error if its own key is missing or unusable', async () => {
     const { endpoint } = await firstNode();
-    const broken = { identity: WRITER, pem: () => ({ ...keys.writer.pem(), key: 'damaged' }) };
+    const broken = { ...keys.writer, pem: () => ({ ...keys.writer.pem(), key: 'damaged' }) };
     for (const credentials of [undefined, broken]) {
       expect(await world.client(endpoint, credentials)).toMatchObject(
         failing('OMNIKV_CERTIFICATE', 'cannot use its certificate'),
