@@ -16,6 +16,7 @@ import { ShellRun } from '../cli/operations/shell-run.ts';
 import { StoreCommand, type StoreFlags } from '../cli/operations/store-command.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { OmnikvError } from '../core/base/errors.ts';
+import { ScanCheck } from '../features/transfer/cli/skipped-keys.ts';
 
 const PROMPT = 'omnikv> ';
 
@@ -67,6 +68,7 @@ export default class Shell extends StoreCommand {
         const explained = await this.withNextStep(error);
         return explained instanceof OmnikvError ? explained : error;
       },
+      newScanCheck: (output) => new ScanCheck(output),
     });
   }
 

@@ -42,6 +42,7 @@ function spanOf(text: string): number {
   }, 0);
 }
 
+/** This uses `Date`, because `Temporal` ignores a local zone in POSIX form, such as `TZ=UTC+3`. */
 function isoTimeOf(text: string): number {
   const [, date, minute = '00:00', second = '00', fraction = '', zone] = ISO_TIME.exec(text) ?? [];
   const fields = `${date}T${minute}:${second}.${fraction.padEnd(3, '0').slice(0, 3)}`;

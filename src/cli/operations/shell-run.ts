@@ -14,14 +14,18 @@ import { quoteWord, type Statement } from '../syntax/line-syntax.ts';
 import { outcomeToJson, runOperation } from './operation-outcome.ts';
 import type { Outcome } from './operation-outcome.ts';
 import { OutcomeTally } from './outcome-tally.ts';
-import { ScanCheck } from '../../features/transfer/cli/skipped-keys.ts';
 import type { Output } from '../terminal/output.ts';
 import { VERBS, VERB_NAMES, type KeyOperation } from '../verbs/index.ts';
-import { usageOf } from '../syntax/verb.ts';
+import { usageOf, type ScanRequest } from '../syntax/verb.ts';
 
 const HANDLE_AGE_MS = 5_000;
 const COMPLETED_KEYS = 50;
 const COMPLETION_MS = 200;
+
+/** Looks for the keys that a scan has left out, and may turn its outcome into a failure. */
+interface ScanCheck {
+  after(client: Client, scan: ScanRequest, outcome: Outcome): Promise<Outcome>;
+}
 
 export interface ShellRunOptions {
   readonly output: Output;
@@ -31,6 +35,7 @@ export interface ShellRunOptions {
   readonly open: () => Promise<Client>;
   /** Adds the state of the nodes to an error. */
   readonly explain: (error: OmnikvError) => Promise<OmnikvError>;
+  readonly newScanCheck: (output: Pick<Output, 'warn'>) => ScanCheck;
 }
 
 export class ShellRun {
@@ -131,14 +136,14 @@ export class ShellRun {
   }
 
   async #outcomeOf(operation: KeyOperation): Promise<Outcome> {
-    const { deadlineMs, isTyped, output } = this.#options;
+    const { deadlineMs, isTyped, output, newScanCheck } = this.#options;
     try {
       const client = await this.#handle();
       const outcome = await runOperation(client, operation, { deadlineMs, changesAs: 'oneShots' });
       if (operation.kind !== 'scan') return outcome;
       // A script is warned once, and a person after each scan.
-      if (isTyped) this.#scans = new ScanCheck({ warn: (text) => output.note(text) });
-      return await (this.#scans ??= new ScanCheck(output)).after(client, operation, outcome);
+      if (isTyped) this.#scans = newScanCheck({ warn: (text) => output.note(text) });
+      return await (this.#scans ??= newScanCheck(output)).after(client, operation, outcome);
     } catch (error) {
       // The client could not be opened: the cluster is gone or its files are unreadable. The shell
       // continues.

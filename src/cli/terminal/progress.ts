@@ -8,8 +8,8 @@
 
 import { formatDuration } from '../../core/base/text.ts';
 import type { Output } from './output.ts';
-import { progressBar } from './progress-bar.ts';
 
+const BAR_WIDTH = 24;
 const SHOW_AFTER_MS = 500;
 const FRAME_MS = 80;
 const BAR_MS = 100;
@@ -123,4 +123,15 @@ class StepLine {
     this.#printedDetail = this.#detail;
     this.#output.stderr.write(`  ${this.#detail}\n`);
   }
+}
+
+/**
+ * `share` is from 0 to 1. Without a terminal each change is a new line, so there are only ten
+ * steps.
+ */
+function progressBar(share: number, isTerminal: boolean): string {
+  const done = Math.min(1, share || 0);
+  if (!isTerminal) return `${Math.floor(done * 10) * 10}%`;
+  const bar = '█'.repeat(Math.round(done * BAR_WIDTH)).padEnd(BAR_WIDTH, '░');
+  return `${bar} ${Math.floor(done * 100)}%`;
 }

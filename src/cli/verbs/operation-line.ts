@@ -5,8 +5,6 @@
 
 import { advice, omnikv, type Advice } from '../../core/base/advice/index.ts';
 import { adviceOf, type OmnikvError } from '../../core/base/errors.ts';
-import { splitExportFields } from '../../features/transfer/formats/export-fields.ts';
-import { FormatError } from '../../features/transfer/formats/record.ts';
 import { LineError } from '../syntax/line-error.ts';
 import { columnOf, splitLine } from '../syntax/line-syntax.ts';
 import type { Statement } from '../syntax/line-syntax.ts';
@@ -40,24 +38,7 @@ type SplitOperations =
   | BadLine;
 
 /** Parses a line with one operation. Returns undefined if the line is blank or a comment. */
-export function parseOperationLine(line: string): ParsedOperation | undefined {
-  try {
-    const { text, expiresAtMs, recordCount } = splitExportFields(line, 1);
-    const parsed = parsePlainLine(text);
-    if (text === line || parsed?.kind !== 'operation' || parsed.operation.kind !== 'change')
-      return parsed;
-    return {
-      ...parsed,
-      operation: { ...parsed.operation, expiresAtMs },
-      exportedCount: recordCount,
-    };
-  } catch (error) {
-    if (!(error instanceof FormatError)) throw error;
-    return badLine(line, new LineError(0, error.message, error.advice));
-  }
-}
-
-function parsePlainLine(line: string): ParsedOperation | undefined {
+export function parsePlainLine(line: string): ParsedOperation | undefined {
   const split = splitOperations(line);
   if (split.kind === 'bad') return split;
   const [statement, second] = split.statements;
@@ -128,7 +109,7 @@ function attempt<Result>(line: string, work: () => Result): Result | BadLine {
   }
 }
 
-function badLine(line: string, bad: LineError): BadLine {
+export function badLine(line: string, bad: LineError): BadLine {
   const { at, message, code } = bad;
   const suggestions = adviceOf(bad);
   const next =

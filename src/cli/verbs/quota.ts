@@ -1,9 +1,9 @@
 import { joinAdvice, omnikv } from '../../core/base/advice/index.ts';
-import { quotaProblem } from '../../features/monitor/findings/readings/resources.ts';
 import { READ_INDEX } from '../../core/client/coordination/read-index.ts';
 import {
   describeEviction,
   describeUsage,
+  quotaProblem,
   type Usage,
 } from '../../core/admin/status/store-usage.ts';
 import type { Client, NodeStatus } from '../../core/client/index.ts';

@@ -1,15 +1,15 @@
 /** The verbs for expiry, transactions and the quota, typed into a shell over a state machine. */
 
-import { quotaProblem } from '../../../src/features/monitor/findings/readings/resources.ts';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ShellRun } from '../../../src/cli/operations/shell-run.ts';
 import { entryToJson, entryToLine } from '../../../src/cli/views/log-entry.ts';
-import { storeOf } from '../../../src/core/admin/status/store-usage.ts';
+import { quotaProblem, storeOf } from '../../../src/core/admin/status/store-usage.ts';
 import type { Client, Operation, Request } from '../../../src/core/client/index.ts';
 import { OmnikvError } from '../../../src/core/base/errors.ts';
 import { KvStateMachine } from '../../../src/core/store/kv/kv-state-machine.ts';
 import { timeLeftMs } from '../../../src/core/store/kv/model/expiry.ts';
 import { encodeCommand } from '../../../src/core/store/kv/operations/command-codec.ts';
+import { ScanCheck } from '../../../src/features/transfer/cli/skipped-keys.ts';
 import { nonceOf } from '../../core/store/kv/arbitraries.ts';
 import { memoryOutput } from '../../support/memory-output.ts';
 
@@ -54,6 +54,7 @@ async function type(line: string, isJson = false) {
     isTyped: true,
     open: () => Promise.resolve(client as unknown as Client),
     explain: (error) => Promise.resolve(error),
+    newScanCheck: (output) => new ScanCheck(output),
   });
   await shell.line(line, 1);
   const stderr = memory.stderr().replaceAll(/\s+/g, ' ');

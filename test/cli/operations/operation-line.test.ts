@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatOperation, VERB_NAMES, type KeyOperation } from '../../../src/cli/verbs/index.ts';
 import { isOperation } from '../../../src/features/transfer/cli/import-lines.ts';
-import { parseOperationLine } from '../../../src/cli/verbs/operation-line.ts';
+import { parseOperationLine } from '../../../src/features/transfer/cli/export-lines.ts';
 import type { Operation, Value } from '../../../src/core/client/index.ts';
 import { MAX_U64 } from '../../../src/core/client/index.ts';
 import { sweep } from '../../support/sweep.ts';

@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { ShellRun } from '../../../src/cli/operations/shell-run.ts';
 import type { Client, Request } from '../../../src/core/client/index.ts';
 import { OmnikvError, UnknownOutcomeError } from '../../../src/core/base/errors.ts';
+import { ScanCheck } from '../../../src/features/transfer/cli/skipped-keys.ts';
 import { memoryOutput } from '../../support/memory-output.ts';
 
 /** Each get waits until the client is closed, and each put has an unknown outcome. */
@@ -34,6 +35,7 @@ function shellOf(deleted: (readonly string[])[]) {
     isTyped: true,
     open,
     explain,
+    newScanCheck: (output) => new ScanCheck(output),
   });
   return { shell, memory };
 }

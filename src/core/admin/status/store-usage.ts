@@ -1,9 +1,13 @@
 /** How much the store holds, and how close that is to its quota. */
 
 import { REDIS_DATABASES } from '../../store/kv/model/format-constants.ts';
+import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
 import { formatBytes } from '../../base/text.ts';
 import type { StoreStatus } from '../../store/wire/node-status.ts';
 import type { ClusterStatus } from './cluster-status.ts';
+
+/** The alert `OmnikvQuotaAlmostUsed` has the same threshold. */
+const HIGH_QUOTA_SHARE = 0.8;
 
 export type Usage = Pick<
   StoreStatus,
@@ -35,4 +39,23 @@ export function describeEviction({ eviction = {}, evictedKeyCount = 0 }: Usage):
   });
   if (lines.length === 0) return lines;
   return [...lines, `${evictedKeyCount} ${evictedKeyCount === 1 ? 'key' : 'keys'} evicted so far`];
+}
+
+/** A cache is meant to be full, so the keys that can be evicted count as free space. */
+export function quotaShareOf({ usedBytes, quotaBytes, evictableBytes = 0 }: Usage): number {
+  if (quotaBytes === null) return 0;
+  return quotaBytes === 0 ? 1 : (usedBytes - evictableBytes) / quotaBytes;
+}
+
+/** Returns undefined unless most of the quota is used. */
+export function quotaProblem(usage: Usage): { sentence: string; actions: [Advice] } | undefined {
+  const share = quotaShareOf(usage);
+  if (share < HIGH_QUOTA_SHARE) return undefined;
+  return {
+    sentence:
+      share >= 1
+        ? 'the quota is used up, so writes that add data are rejected'
+        : `${Math.floor(100 * share)} % of the quota is used, and writes that do not fit are rejected`,
+    actions: [advice`delete keys, or raise the quota with ${omnikv`quota SIZE`}`],
+  };
 }

@@ -6,10 +6,13 @@ import {
   type Action,
   type Advice,
   type Audience,
+  type HostAddress,
   type Line,
 } from '../../../core/base/advice/index.ts';
+import { formatEndpoint, readTcpEndpoint } from '../../../core/base/endpoint.ts';
 import { printable } from '../../../core/base/text.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
+import { defaultListen } from '../../hosts/founding/index.ts';
 
 export interface RecoveryStep {
   readonly text: Advice;
@@ -38,6 +41,37 @@ export function renderSteps(steps: readonly RecoveryStep[], audience: Audience):
     }
     return parts;
   });
+}
+
+/** Empty unless the text is an address. */
+export function hostAt(address: string, zone?: string): HostAddress[] {
+  const endpoint = readTcpEndpoint(address);
+  if (typeof endpoint === 'string') return [];
+  const listen = formatEndpoint(defaultListen(endpoint));
+  return [
+    {
+      host: endpoint.host,
+      addressFlags: [
+        '--listen',
+        listen,
+        '--advertise',
+        address,
+        ...(zone === undefined ? [] : ['--zone', zone]),
+      ],
+    },
+  ];
+}
+
+/** Lets new hosts join with the addresses and zones of former members. */
+export function joinAgain(
+  members: readonly { readonly address: string; readonly zone?: string | undefined }[],
+  areGone = false,
+): Action {
+  return {
+    kind: 'joinAgain',
+    hosts: members.flatMap(({ address, zone }) => hostAt(address, zone)),
+    areGone,
+  };
 }
 
 export function printSteps(output: Output, steps: readonly RenderedStep[]): void {

@@ -10,23 +10,23 @@
 import { advice, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { readFromStart, rejectOtherKind, type Input } from '../../../core/files/index.ts';
-import {
-  cutExportError,
-  describeShortfall,
-  type Shortfall,
-} from '../formats/export-fields.ts';
+import { cutExportError, describeShortfall, type Shortfall } from '../formats/export-fields.ts';
 import { MAX_CLIENT_SESSIONS } from '../../../core/base/limits.ts';
 import { countFlag, longTimeoutFlag } from '../../../cli/base/flags.ts';
-import { parseOperationLine, type ParsedOperation } from '../../../cli/verbs/operation-line.ts';
+import type { ParsedOperation } from '../../../cli/verbs/operation-line.ts';
 import { BatchRun, type BatchLine } from './batch-run.ts';
-import { ExportedPuts } from './exported-puts.ts';
 import { MAX_LINE_BYTES, readLines } from '../../../cli/operations/line-reader.ts';
 import type { Client } from '../../../core/client/index.ts';
 import type { KeyOperation } from '../../../cli/verbs/index.ts';
 import { runOperation, type Outcome } from '../../../cli/operations/operation-outcome.ts';
 import { ScanCheck } from './skipped-keys.ts';
 import { StoreCommand, type StoreFlags } from '../../../cli/operations/store-command.ts';
-import { ExportedLines, openUncutExport } from './export-lines.ts';
+import {
+  ExportedLines,
+  ExportedPuts,
+  openUncutExport,
+  parseOperationLine,
+} from './export-lines.ts';
 
 export interface BatchFlags extends StoreFlags {
   readonly concurrency: number;

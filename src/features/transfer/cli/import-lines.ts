@@ -21,7 +21,8 @@ import { listKeys } from './render-import.ts';
 import type { BatchObserver } from './batch-command.ts';
 import type { Outcome } from '../../../cli/operations/operation-outcome.ts';
 import type { KeyOperation } from '../../../cli/verbs/index.ts';
-import { parseOperationLine, type ParsedOperation } from '../../../cli/verbs/operation-line.ts';
+import { parseOperationLine } from './export-lines.ts';
+import type { ParsedOperation } from '../../../cli/verbs/operation-line.ts';
 
 /** JSON.parse may round a number with a fraction or an exponent to a whole one. */
 const INEXACT_VALUE = /"value"\s*:\s*-?\d+[.eE]/;

@@ -7,7 +7,7 @@ import type { BatchLine } from '../../../../src/features/transfer/cli/batch-run.
 import { readLines } from '../../../../src/cli/operations/line-reader.ts';
 import { keysOf } from '../../../../src/cli/verbs/index.ts';
 import type { KeyOperation } from '../../../../src/cli/verbs/index.ts';
-import { parseOperationLine } from '../../../../src/cli/verbs/operation-line.ts';
+import { parseOperationLine } from '../../../../src/features/transfer/cli/export-lines.ts';
 import type { Outcome } from '../../../../src/cli/operations/operation-outcome.ts';
 import { OmnikvError, UnknownOutcomeError } from '../../../../src/core/base/errors.ts';
 

@@ -1,17 +1,16 @@
 /** Readings of the disks, the CPUs and the quota. */
 
-import { advice, omnikv, type Advice } from '../../../../core/base/advice/index.ts';
+import { advice, omnikv } from '../../../../core/base/advice/index.ts';
 import { formatBytes } from '../../../../core/base/text.ts';
 import { formatDiskSpace, nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
 import { adviceOn, describeSymptom } from '../../../../core/admin/diagnosis/describe-symptoms.ts';
 import { sickNodesOf, type NodeOverview } from '../../../../core/admin/status/cluster-overview.ts';
-import { storeOf, type Usage } from '../../../../core/admin/status/store-usage.ts';
+import { quotaProblem, quotaShareOf, storeOf } from '../../../../core/admin/status/store-usage.ts';
 import { isStalled, type NodeSymptom } from '../../../../core/admin/status/symptoms.ts';
-import { pidsOf, together, type Facts, type Occurrence, type Reading } from './reading.ts';
+import { pidsOf, together, type Facts, type Reading } from './reading.ts';
 
-/** The alerts `OmnikvDiskAlmostFull` and `OmnikvQuotaAlmostUsed` have the same thresholds. */
+/** The alert `OmnikvDiskAlmostFull` has the same threshold. */
 const LOW_DISK_RESERVES = 4;
-const HIGH_QUOTA_SHARE = 0.8;
 
 const FREE_SPACE = advice`free space on that disk, or delete large values, for which some space is reserved: ${omnikv`del KEY`}`;
 
@@ -93,25 +92,6 @@ export const diskFaultInjected: Reading = ({ status }) => {
   const sentence = `a disk fault is injected into ${nodeList(nodes)}`;
   return [{ nodes, sentence, actions: [omnikv`heal`] }];
 };
-
-/** A cache is meant to be full, so the keys that can be evicted count as free space. */
-function quotaShareOf({ usedBytes, quotaBytes, evictableBytes = 0 }: Usage): number {
-  if (quotaBytes === null) return 0;
-  return quotaBytes === 0 ? 1 : (usedBytes - evictableBytes) / quotaBytes;
-}
-
-/** Returns undefined unless most of the quota is used. */
-export function quotaProblem(usage: Usage): (Occurrence & { actions: [Advice] }) | undefined {
-  const share = quotaShareOf(usage);
-  if (share < HIGH_QUOTA_SHARE) return undefined;
-  return {
-    sentence:
-      share >= 1
-        ? 'the quota is used up, so writes that add data are rejected'
-        : `${Math.floor(100 * share)} % of the quota is used, and writes that do not fit are rejected`,
-    actions: [advice`delete keys, or raise the quota with ${omnikv`quota SIZE`}`],
-  };
-}
 
 export function quota(wanted: 'usedUp' | 'almostUsed'): Reading {
   return ({ status }) => {

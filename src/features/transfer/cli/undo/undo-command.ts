@@ -14,12 +14,12 @@ import {
   type Entry,
 } from '../../undo/index.ts';
 import { AnsweredError } from '../../../../cli/terminal/answered-error.ts';
+import { counted } from '../../../../cli/terminal/counted.ts';
 import type { JsonObject } from '../../../../cli/terminal/output.ts';
 import { guardingMemory } from './memory-guard.ts';
 import { flushToJson } from './render-flushes.ts';
 import { archiveLocations } from './undo-archive.ts';
 import { needOf } from './undo-context.ts';
-import { undoWording } from './undo-wording.ts';
 import {
   carryAfterExchange,
   findNewerJobs,
@@ -28,6 +28,7 @@ import {
   keepJobsCommand,
   requireNoSavedJobs,
 } from './carry-command.ts';
+import { describeScope, lostCountOf, type Wording } from '../render-replacement.ts';
 import { rehearseReplacement, runReplacement } from '../replace-command.ts';
 import { checkCarrying, reviewJobs, type JobReview } from './review-jobs.ts';
 import {
@@ -191,4 +192,27 @@ async function reportLaterFlush(
     isFound ? advice`To undo that flush too: ${repeat}` : advice`If keys are missing: ${repeat}`,
   ];
   throw new AnsweredError(new OmnikvError('OMNIKV_PARTLY_DONE', message, { suggestions }), answer);
+}
+
+/** Words the preview, the question and the result. `isOfFlush` is called only after the user has chosen what to undo. */
+function undoWording(isOfFlush: () => boolean): Wording {
+  return {
+    heading: ({ scope }) => `going back in time with ${describeScope(scope)}:`,
+    labels: {
+      add: '  to bring back',
+      replace: '  to set back',
+      remove: '  to remove',
+      unchanged: '  unchanged',
+    },
+    cautions: () => [],
+    question: (preview) => {
+      const lostCount = lostCountOf(preview);
+      const question = isOfFlush() ? 'Undo the flush?' : 'Go back to that moment?';
+      return lostCount === 0
+        ? question
+        : `The newer writes to ${counted(lostCount, 'key')} move into a file. ${question}`;
+    },
+    source: ({ keyCount }) =>
+      `the ${counted(keyCount, 'key')} ${isOfFlush() ? 'from before the flush' : 'of that moment'}`,
+  };
 }

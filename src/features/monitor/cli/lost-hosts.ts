@@ -3,18 +3,10 @@
  * partition, so the steps always begin with that warning. This module is pure.
  */
 
-import {
-  advice,
-  elsewhere,
-  omnikv,
-  type Action,
-  type HostAddress,
-} from '../../../core/base/advice/index.ts';
-import { formatEndpoint, readTcpEndpoint } from '../../../core/base/endpoint.ts';
-import { defaultListen } from '../../hosts/founding/index.ts';
+import { advice, elsewhere, omnikv, type HostAddress } from '../../../core/base/advice/index.ts';
 import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../../monitor/findings/explain-cluster.ts';
-import type { RecoveryStep } from './recovery-steps.ts';
+import type { ClusterExplanation } from '../findings/explain-cluster.ts';
+import { hostAt, type RecoveryStep } from '../../backup/cli/recovery-steps.ts';
 
 interface Host extends HostAddress {
   readonly pid: number;
@@ -80,37 +72,6 @@ function hostsOf(members: NonNullable<ClusterExplanation['members']>): Host[] {
     const name = `${address} (node ${pid})`;
     return hostAt(address, zone).map((host) => ({ ...host, pid, name, isHere: isRemote !== true }));
   });
-}
-
-/** Empty unless the text is an address. */
-function hostAt(address: string, zone?: string): HostAddress[] {
-  const endpoint = readTcpEndpoint(address);
-  if (typeof endpoint === 'string') return [];
-  const listen = formatEndpoint(defaultListen(endpoint));
-  return [
-    {
-      host: endpoint.host,
-      addressFlags: [
-        '--listen',
-        listen,
-        '--advertise',
-        address,
-        ...(zone === undefined ? [] : ['--zone', zone]),
-      ],
-    },
-  ];
-}
-
-/** Lets new hosts join with the addresses and zones of former members. */
-export function joinAgain(
-  members: readonly { readonly address: string; readonly zone?: string | undefined }[],
-  areGone = false,
-): Action {
-  return {
-    kind: 'joinAgain',
-    hosts: members.flatMap(({ address, zone }) => hostAt(address, zone)),
-    areGone,
-  };
 }
 
 function namesOf(hosts: readonly Host[]): string {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { joinAgain, stepsForLostHosts } from '../../../../src/features/backup/cli/lost-hosts.ts';
-import { renderSteps } from '../../../../src/features/backup/cli/recovery-steps.ts';
+import { stepsForLostHosts } from '../../../../src/features/monitor/cli/lost-hosts.ts';
+import { joinAgain, renderSteps } from '../../../../src/features/backup/cli/recovery-steps.ts';
 import {
   renderLines,
   SHELL,
