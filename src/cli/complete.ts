@@ -7,8 +7,9 @@
 
 import { readFileSync } from 'node:fs';
 import { allPids, nodeNames } from '../core/admin/index.ts';
-import { SCENARIOS } from '../lab/faults/scenario-plan.ts';
-import { faultyLinkNames, linkNamesFrom } from '../lab/faults/typed-names.ts';
+import { linkNames } from '../core/admin/diagnosis/diagnosis.ts';
+import { OTHERS, SCENARIOS } from '../core/admin/nodes/fault-names.ts';
+import { linkFaultsOf } from '../core/admin/nodes/injected-faults.ts';
 import { scanAll } from '../core/client/scan-pages.ts';
 import {
   connectToCluster,
@@ -26,6 +27,8 @@ import { looksLikeTtl } from './base/units.ts';
 
 const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
+/** The number of links grows quadratically, so only the links among the first nodes are offered. */
+const MAX_LINKED_NODES = 5;
 const TIMEOUT_MS = 250;
 
 interface Flag {
@@ -135,7 +138,7 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
     }
     case 'links': {
       const cluster = clusterOf(words);
-      if (command.id === 'heal') return faultyLinkNames(cluster);
+      if (command.id === 'heal') return linkNames(linkFaultsOf(cluster));
       return linkNamesFrom(cluster, start);
     }
     case 'key':
@@ -156,6 +159,24 @@ async function valuesOf(argument: Argument, place: Place): Promise<readonly stri
     default:
       return argument.options ?? [];
   }
+}
+
+/** Completes a link such as `1-3`. If `start` contains a `-`, offers every valid right side. */
+function linkNamesFrom(cluster: ReachedCluster, start: string): readonly string[] {
+  const left = start.slice(0, start.indexOf('-') + 1);
+  if (left !== '') {
+    const named = left.slice(0, -1).split(',');
+    // A node has no link to itself.
+    const right = [...nodeNames(cluster), OTHERS].filter((word) => !named.includes(word));
+    return right.map((word) => `${left}${word}`);
+  }
+  const pids = cluster.pids.slice(0, MAX_LINKED_NODES);
+  return [
+    ...pids.flatMap((a) => pids.filter((b) => a < b).map((b) => `${a}-${b}`)),
+    ...[...cluster.pids, 'leader'].map((node) => `${node}-${OTHERS}`),
+    'leader-followers',
+    'all',
+  ];
 }
 
 function clusterOf(words: readonly string[]): ReachedCluster {

@@ -15,7 +15,8 @@ import {
 import { counted } from '../cli/terminal/counted.ts';
 import { durationFlag, snapshotTimeoutFlag } from '../cli/base/flags.ts';
 import { applyBucketFlags, bucketFlags } from '../features/backup/cli/bucket-flags.ts';
-import { guardArchive, guardNewFile, hidePath } from '../cli/base/publish-guard.ts';
+import { guardArchive } from '../features/backup/cli/archive-guard.ts';
+import { guardNewFile, hidePath } from '../cli/base/publish-guard.ts';
 import {
   keyFileFlag,
   keyOf,

@@ -3,7 +3,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 
-import { planScenario, type SCENARIOS } from '../../src/lab/faults/scenario-plan.ts';
+import { planScenario, type ScenarioName } from '../../src/lab/faults/scenario-plan.ts';
 import { outputOf, type CliResult } from './cli.ts';
 import { Hosts, type Host, type HostProcess } from './hosts.ts';
 import { sweep } from './sweep.ts';
@@ -91,10 +91,7 @@ export class HostCluster {
    * Makes one of the paper's partitions with nftables, and returns the nodes that have a role in it.
    * `load` must make progress between the two stages of the constrained scenario.
    */
-  async partition(
-    name: (typeof SCENARIOS)[number],
-    load: HostLoad,
-  ): Promise<Readonly<Record<string, number>>> {
+  async partition(name: ScenarioName, load: HostLoad): Promise<Readonly<Record<string, number>>> {
     const { leader, members } = await this.healthy();
     const { roles, firstLinks, links } = planScenario(name, { pids: members, leader });
     for (const { from, to } of firstLinks) this.hosts.cut(`db${from}`, `db${to}`);

@@ -3,6 +3,7 @@
  * mean.
  */
 
+import { OTHERS } from '../../core/admin/nodes/fault-names.ts';
 import {
   linksOfSpec,
   linksOfSplit,
@@ -14,9 +15,6 @@ import {
 } from './link-spec.ts';
 import { resolveSelectors } from '../../core/admin/nodes/selectors.ts';
 import type { ManagedCluster } from '../../core/admin/nodes/managed-cluster.ts';
-
-/** The selector for all nodes that are not on the other side of the link. */
-export const OTHERS = 'others';
 
 /**
  * Throws `OMNIKV_USAGE`, `OMNIKV_UNKNOWN_NODE`, `OMNIKV_NOT_HERE` for a node on another host, or

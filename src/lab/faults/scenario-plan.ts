@@ -6,12 +6,12 @@
  * followers stay connected.
  */
 
+import { SCENARIOS } from '../../core/admin/nodes/fault-names.ts';
 import { omnikv } from '../../core/base/advice/index.ts';
 import { nearest } from '../../core/base/text.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 import { linksOfSplit, type DirectedLink } from './link-spec.ts';
 
-export const SCENARIOS = ['quorum-loss', 'constrained', 'chained'] as const;
 export type ScenarioName = (typeof SCENARIOS)[number];
 
 /** A node that has a special role in a scenario. */

@@ -18,12 +18,8 @@ import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
-import {
-  guardArchive,
-  guardNewCluster,
-  guardNewFile,
-  hidePath,
-} from '../../../src/cli/base/publish-guard.ts';
+import { guardNewCluster, guardNewFile, hidePath } from '../../../src/cli/base/publish-guard.ts';
+import { guardArchive } from '../../../src/features/backup/cli/archive-guard.ts';
 import { packagePath } from '../../../src/core/base/package-path.ts';
 import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';

@@ -17,7 +17,7 @@ import { stopArchiver } from '../cluster/archiver-process.ts';
 import { readBackupAccess, setVariables } from '../archive/index.ts';
 import { requireAnswer } from '../../../core/files/index.ts';
 import { isBucketUrl, resolveLocation, type EncryptionKey } from '../object-store/index.ts';
-import { guardArchive } from '../../../cli/base/publish-guard.ts';
+import { guardArchive } from './archive-guard.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 
 export interface BackupChange {
