@@ -2,9 +2,9 @@
 
 import type { ByteString } from '../../../core/base/codec/byte-string.ts';
 import { MAX_REDIS_KEY_BYTES } from '../../../core/store/kv/model/format-constants.ts';
-import type { MessageReader } from '../../queues/job-queues/index.ts';
-import { DatabaseReader } from './database-reader.ts';
-import { RejectionError, type Exchange } from './exchange.ts';
+import type { MessageReader } from '../job-queues/index.ts';
+import { DatabaseReader } from '../../redis/key-readers/database-reader.ts';
+import { RejectionError, type Exchange } from '../../redis/key-readers/exchange.ts';
 
 const LENGTH_COMMANDS = { list: 'LLEN', zset: 'ZCARD', stream: 'XLEN' } as const;
 const MAX_MEMBERS = 1_000;
