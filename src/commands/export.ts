@@ -19,12 +19,7 @@ import { counted } from '../cli/terminal/counted.ts';
 import { noteAgeing, noteSkew } from '../features/backup/cli/render-ageing.ts';
 import { noteMoment } from '../features/backup/cli/render-archive.ts';
 import { archiveSource, backupOf, openCatalog } from '../features/backup/archive/index.ts';
-import {
-  nodeSource,
-  openBackup,
-  openCurrentState,
-  sortRecords,
-} from '../features/backup/snapshots/index.ts';
+import { nodeSource, openBackup, openCurrentState } from '../features/backup/snapshots/index.ts';
 import { advice, again } from '../core/base/advice/index.ts';
 import { errorIdOf, OmnikvError } from '../core/base/errors.ts';
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../core/base/limits.ts';
@@ -50,6 +45,7 @@ import {
   describeLibraries,
   nameOfLibrary,
   SHARED,
+  sortRecords,
   type OwnedLibrary,
 } from '../features/transfer/import/index.ts';
 import {

@@ -2,7 +2,7 @@ import { string } from '@oclif/core/flags';
 import { ClusterCommand } from '../cli/base/cluster-command.ts';
 import { timeoutFlag } from '../cli/base/flags.ts';
 import { sentenceOn, statusToJson } from '../features/monitor/findings/status-json.ts';
-import { collectOverview } from '../features/monitor/findings/explain-cluster.ts';
+import { collectOverview } from '../core/admin/status/collect-overview.ts';
 import { parseWaitCondition, waitFor } from '../core/admin/index.ts';
 
 export default class Wait extends ClusterCommand {

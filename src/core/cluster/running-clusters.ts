@@ -6,7 +6,7 @@
 
 import { OmnikvError } from '../base/errors.ts';
 import { collectStatus } from '../admin/status/cluster-status.ts';
-import type { StatusOptions } from '../../features/monitor/findings/explain-cluster.ts';
+import type { StatusOptions } from '../admin/status/collect-overview.ts';
 import { findNodesByDirectory } from './processes/process-search.ts';
 import { openCluster } from './processes/local-cluster.ts';
 

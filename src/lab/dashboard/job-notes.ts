@@ -7,8 +7,8 @@ import {
   type JobStore,
   type KeyReader,
 } from '../../features/queues/job-queues/index.ts';
-import { clusterKeys, type Exchange } from '../../features/redis/key-readers/index.ts';
-import type { Element, MeasuredKey } from '../../features/queues/survey/index.ts';
+import type { Exchange } from '../../features/redis/key-readers/index.ts';
+import { clusterKeys, type Element, type MeasuredKey } from '../../features/queues/survey/index.ts';
 import type { JobNote } from './key-listing.ts';
 
 const TIME_LABELS = { due: 'due', end: 'ended', expiry: 'expires' } as const;

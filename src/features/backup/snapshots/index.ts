@@ -10,7 +10,6 @@ export { readOpenSnapshot, readSnapshot } from './read-snapshot.ts';
 export { reportBackup } from './report-backup.ts';
 export { restoreCluster, type RestoreReport } from './restore-cluster.ts';
 export { saveBackup } from './save-backup.ts';
-export { sortRecords } from '../../transfer/import/sort-records.ts';
 export {
   backupSource,
   grantsOf,

@@ -4,16 +4,18 @@
  * Takes no lock and changes nothing.
  */
 
-import { sleep } from '../../../core/base/platform/node/real-time.ts';
 import {
-  NEW_FOR_MS,
   overviewOf,
   sickNodesOf,
   type ClusterOverview,
 } from '../../../core/admin/status/cluster-overview.ts';
 import type { UndoableFlush } from '../../../core/store/wire/node-status.ts';
 import { undoableFlushOf } from '../../../core/admin/status/backup-overview.ts';
-import { collectStatus, type ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
+import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
+import {
+  collectOverview,
+  type StatusOptions,
+} from '../../../core/admin/status/collect-overview.ts';
 import type { SickNode } from '../../../core/admin/status/symptoms.ts';
 import {
   explainLeader,
@@ -27,39 +29,6 @@ import type { DeadNode } from '../../../core/admin/diagnosis/failures.ts';
 import { lostHalfOf, type LostHalf } from '../../../core/admin/diagnosis/lost-half.ts';
 import { newestRunningMember } from '../../../core/admin/diagnosis/newest-survivor.ts';
 import { findingsOf, type Finding } from './findings.ts';
-
-export interface StatusOptions {
-  readonly timeoutMs?: number | undefined;
-}
-
-const SETTLING_PAUSE_MS = 100;
-const MAX_POLLS = 10;
-
-/**
- * Polls again, up to `MAX_POLLS` times in all, if a node has just started and has not heard from
- * its peers yet, because that would look like a fault.
- */
-export async function collectOverview(
-  cluster: ManagedCluster,
-  options: StatusOptions,
-): Promise<{ readonly status: ClusterStatus; readonly overview: ClusterOverview }> {
-  for (let polls = 1; ; polls++) {
-    const status = await collectStatus(cluster, options);
-    const overview = overviewOf(status);
-    if (polls === MAX_POLLS || !isSettling(status, overview)) return { status, overview };
-    await sleep(SETTLING_PAUSE_MS);
-  }
-}
-
-function isSettling(status: ClusterStatus, overview: ClusterOverview): boolean {
-  const answering = status.nodes.filter((node) => node.status !== undefined);
-  const hasNewNode = answering.some((node) => (node.status?.uptimeMs ?? NEW_FOR_MS) < NEW_FOR_MS);
-  const pids = answering.map(({ pid }) => pid);
-  const isUnknown = overview.links.some(({ from, to, state }) => {
-    return state === 'unknown' && pids.includes(from) && pids.includes(to);
-  });
-  return hasNewNode && isUnknown;
-}
 
 /** Why the leader leads and whether the cluster makes progress. Both come from the same poll. */
 export interface ClusterExplanation {

@@ -1,5 +1,6 @@
 /** Shows a cluster's keys of every type: their sizes, their sums by prefix, their queues and their elements. */
 
+export { clusterKeys } from './cluster-keys.ts';
 export { readElements, readPage, type Element } from './elements.ts';
 export { KeySurvey, type PrefixUsage } from './key-survey.ts';
 export { measureKeys, walkKeys, type MeasuredKey } from './measure-keys.ts';

@@ -9,7 +9,8 @@ import {
   type Owner,
   type Recognition,
 } from '../job-queues/index.ts';
-import { clusterKeys, DatabaseReader, type Exchange } from '../../redis/key-readers/index.ts';
+import { DatabaseReader, type Exchange } from '../../redis/key-readers/index.ts';
+import { clusterKeys } from './cluster-keys.ts';
 import { measureKeys } from './measure-keys.ts';
 
 interface Finding {

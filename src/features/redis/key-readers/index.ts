@@ -7,7 +7,6 @@ export {
   runWrites,
   unitOf,
 } from './cluster-exchange.ts';
-export { clusterKeys } from '../../queues/survey/cluster-keys.ts';
 export { RedisClusterSource } from './cluster-source.ts';
 export { DatabaseReader, scanCommand, scanKeys, type KeyFacts } from './database-reader.ts';
 export {

@@ -40,4 +40,5 @@ export {
   type Replacement,
 } from './replacement-client.ts';
 export { narrow } from './selection.ts';
+export { sortRecords } from './sort-records.ts';
 export { StateKeys, type Flushed } from './state-keys.ts';

@@ -15,12 +15,8 @@ import {
   type Candidate,
   type JobKeys,
 } from '../../queues/job-queues/index.ts';
-import {
-  clusterKeys,
-  DatabaseReader,
-  firstRedisCursor,
-  type Exchange,
-} from '../../redis/key-readers/index.ts';
+import { clusterKeys } from '../../queues/survey/cluster-keys.ts';
+import { DatabaseReader, firstRedisCursor, type Exchange } from '../../redis/key-readers/index.ts';
 
 export type State = Pick<KvStateMachine, 'store' | 'nowMs'>;
 

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { recordsOfLine } from '../../../../src/features/transfer/cli/import-lines.ts';
+import { sortRecords } from '../../../../src/features/transfer/import/sort-records.ts';
 import { ageingOf } from '../../../../src/features/backup/snapshots/ageing.ts';
 import {
   backupSource,
   nodeSource,
   openBackup,
   restoreCluster,
-  sortRecords,
   verifyFiles,
 } from '../../../../src/features/backup/snapshots/index.ts';
 import type { StateSource } from '../../../../src/features/backup/snapshots/state-source.ts';

@@ -12,10 +12,8 @@ import {
 import { OmnikvError } from '../../../../core/base/errors.ts';
 import { printable } from '../../../../core/base/text.ts';
 import type { ArchiveLocation } from '../../../../core/store/wire/node-status.ts';
-import {
-  explainCluster,
-  type ClusterExplanation,
-} from '../../../monitor/findings/explain-cluster.ts';
+import type { ClusterOverview } from '../../../../core/admin/status/cluster-overview.ts';
+import { collectOverview } from '../../../../core/admin/status/collect-overview.ts';
 import { isArchive } from '../../../backup/archive/index.ts';
 import { requireAnswer } from '../../../../core/files/index.ts';
 import { isBucketUrl } from '../../../backup/object-store/index.ts';
@@ -36,9 +34,7 @@ export async function openOwnArchive(
 ): Promise<FoundArchive | undefined> {
   const { archive: named, cluster, flags, archiveKey: key, output } = context;
   const timeoutMs = isOptional || named !== undefined ? BRIEF_TIMEOUT_MS : undefined;
-  const { archive } = await runStep(output, 'asking the nodes', () =>
-    explainCluster(cluster, { timeoutMs }),
-  );
+  const archive = await runStep(output, 'asking the nodes', () => askNodes(cluster, timeoutMs));
   const location = named ?? (await locationOf(archive, flags));
   if (location === undefined) return undefined;
   const past = await ArchivePast.open({
@@ -61,7 +57,7 @@ export async function archiveLocations({
   cluster,
 }: UndoContext): Promise<string[]> {
   if (named !== undefined) return [named];
-  const { archive } = await explainCluster(cluster, {});
+  const archive = await askNodes(cluster);
   return (archive?.archives ?? []).flatMap(({ location }) => location?.path ?? []);
 }
 
@@ -75,8 +71,18 @@ export function entriesCommand(
   return omnikv`entries ${location} ${cluster} ${words} ${keyFlagOf(flags['key-file'])}`;
 }
 
+/** Resolves to undefined if no node says whether the cluster has an archive, and to null if it has none. */
+async function askNodes(
+  cluster: UndoContext['cluster'],
+  timeoutMs?: number,
+): Promise<ClusterOverview['archive']> {
+  const { status, overview } = await collectOverview(cluster, { timeoutMs });
+  const isKnown = status.nodes.some((node) => node.status?.archive !== undefined);
+  return overview.archive ?? (isKnown ? null : undefined);
+}
+
 async function locationOf(
-  archive: ClusterExplanation['archive'],
+  archive: ClusterOverview['archive'],
   flags: UndoContext['flags'],
 ): Promise<string | undefined> {
   if (archive === undefined) throw unknown('no node says where the archive is');
