@@ -18,7 +18,7 @@ import { packageVariables } from '../../core/base/platform/programs/own-programs
 import { addressBookOf } from '../../core/cluster/directory/cluster-addresses.ts';
 import { isRemote, type ReachedCluster } from '../../core/cluster/index.ts';
 import { allPids, watchCluster } from '../../core/admin/index.ts';
-import type { Past } from '../../features/monitor/events/past-events.ts';
+import type { PastEvents } from '../../features/monitor/events/past-events.ts';
 import { formatEndpoint } from '../../core/base/endpoint.ts';
 import { adviceOf, hasCode, OmnikvError } from '../../core/base/errors.ts';
 import {
@@ -76,7 +76,7 @@ export interface DashboardOptions {
   /** The reader of the commands that the page shows. */
   readonly audience?: Audience;
   /** Reads the events that the nodes have logged so far. */
-  readonly readPast: () => Past;
+  readonly readPast: () => PastEvents;
   /** Shows the guided tour, and starts two writers. */
   readonly isDemo: boolean;
   /** Rejects every request that would run a command or write a key. */

@@ -18,7 +18,7 @@ import {
 import type { ClusterEvent } from '../../features/monitor/events/cluster-events.ts';
 import type { ClusterOverview } from '../../core/admin/status/cluster-overview.ts';
 import { describeEvent } from '../../features/monitor/events/describe-events.ts';
-import type { Past } from '../../features/monitor/events/past-events.ts';
+import type { PastEvents } from '../../features/monitor/events/past-events.ts';
 import { diagnose } from '../../core/admin/diagnosis/diagnosis.ts';
 import {
   findingsOf,
@@ -40,7 +40,7 @@ export interface ScenesOptions {
   /** The Unix time to which the samples' `atMs` is relative. */
   readonly startedAtEpochMs: number;
   /** Reads the events that the nodes have logged so far. */
-  readonly readPast: () => Past;
+  readonly readPast: () => PastEvents;
   readonly audience?: Audience | undefined;
 }
 

@@ -1,7 +1,7 @@
 /** Formats cluster events with their times, for `top` and `why`. */
 
 import { describePastEvent } from '../events/describe-events.ts';
-import type { Past } from '../events/past-events.ts';
+import type { PastEvents } from '../events/past-events.ts';
 import { formatDuration } from '../../../core/base/text.ts';
 
 /** An event in words, as `top` shows it. */
@@ -25,7 +25,7 @@ export function timedLine({ atMs, text }: TimedLine): string {
 }
 
 /** Renders the recent events that `why` prints below its explanation, if there are any. */
-export function renderPast({ nowEpochMs, events }: Past, maxCount: number): string[] {
+export function renderPast({ nowEpochMs, events }: PastEvents, maxCount: number): string[] {
   if (events.length === 0) return [];
   const lines = events.slice(-maxCount).map((event) => {
     return agoLine(nowEpochMs - event.atEpochMs, describePastEvent(event));

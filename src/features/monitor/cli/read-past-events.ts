@@ -3,7 +3,7 @@
 import { isRemote, type ReachedCluster } from '../../../core/cluster/index.ts';
 import { LogTail } from '../../../cli/views/log-tail.ts';
 import { loggerFileOf } from '../../../cli/base/node-config-file.ts';
-import { pastEventsOf, type Past } from '../events/past-events.ts';
+import { pastEventsOf, type PastEvents } from '../events/past-events.ts';
 import { fetchRemoteLines } from '../events/remote-events.ts';
 import { parseLogLine } from '../../../cli/views/render-log-line.ts';
 
@@ -17,7 +17,7 @@ const LAST_LINES = 400;
 export async function openPastEvents(
   cluster: ReachedCluster,
   lineCount = LAST_LINES,
-): Promise<() => Past> {
+): Promise<() => PastEvents> {
   const logs = isRemote(cluster)
     ? []
     : await Promise.all(

@@ -9,7 +9,7 @@ import { decidedPerSecond } from '../events/cluster-events.ts';
 import type { OmnikvError } from '../../../core/base/errors.ts';
 import type { ClusterSample } from '../../../core/admin/index.ts';
 import { describePastEvent } from '../events/describe-events.ts';
-import type { Past } from '../events/past-events.ts';
+import type { PastEvents } from '../events/past-events.ts';
 import { blockedWritesError } from '../findings/findings.ts';
 import { Scenes, type DescribedEvent, type DetailedScene } from '../../../lab/dashboard/scenes.ts';
 import { drawTop, type Sample } from './draw-top.ts';
@@ -21,12 +21,12 @@ import { Screen } from '../../../cli/terminal/screen.ts';
 const KEPT = 40;
 /** The number of events from before the first poll that are shown for context. */
 const SHOWN_PAST = 5;
-const NO_PAST: Past = { nowEpochMs: 0, events: [] };
+const NO_PAST: PastEvents = { nowEpochMs: 0, events: [] };
 
 export class TopRun {
   readonly #output: Output;
   readonly #screen: Screen;
-  readonly #readPast: () => Past;
+  readonly #readPast: () => PastEvents;
   readonly #scenes: Scenes;
   #first: Sample | undefined;
   #samples: readonly Sample[] = [];
@@ -35,7 +35,7 @@ export class TopRun {
   #scene: DetailedScene | undefined;
 
   /** `readPast` returns the events that the nodes have logged so far. */
-  constructor(output: Output, readPast: () => Past = () => NO_PAST) {
+  constructor(output: Output, readPast: () => PastEvents = () => NO_PAST) {
     this.#output = output;
     this.#readPast = readPast;
     this.#scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });

@@ -19,7 +19,7 @@ export interface LoggedLine {
 }
 
 /** The events found in the logs at the time `nowEpochMs`. */
-export interface Past {
+export interface PastEvents {
   readonly nowEpochMs: number;
   /** Oldest first. */
   readonly events: readonly PastEvent[];

@@ -10,7 +10,7 @@ export { prepareCarrying, restsOf, type Carrying, type Rest } from './prepare-ca
 export { previewJobs, type JobPreview } from './preview-jobs.ts';
 export { listState } from './plan-carrying.ts';
 export type { Fate, NewerJob } from './sort-jobs.ts';
-export { ArchivePast, type Need } from './past/archive-past.ts';
+export { ArchivePast, type UndoRequirements } from './past/archive-past.ts';
 export { forgetFlushes, type NodeAccess } from './past/ask-nodes.ts';
 export {
   describeFlush,
@@ -29,7 +29,7 @@ export { choosePast, type FoundArchive, type Sources } from './past/choose-past.
 export { cannotCarry, intervalOf, obstacleToCarrying } from './past/interval.ts';
 export { findLaterFlush, flushAfterExchange } from './past/later-flush.ts';
 export { NodesPast } from './past/nodes-past.ts';
-export { stateBefore, type Entry, type Past } from './past/past.ts';
+export { stateBefore, type Entry, type PastStates } from './past/past.ts';
 export {
   isBefore,
   markFlush,

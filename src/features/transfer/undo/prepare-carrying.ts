@@ -6,14 +6,14 @@ import type { Job } from '../../queues/job-queues/index.ts';
 import type { SettledJob } from './carry-jobs.ts';
 import { repeatsAfterFlush } from './forecast.ts';
 import { cannotCarry, intervalOf, laterSourcesOf, obstacleToCarrying } from './past/interval.ts';
-import { stateBefore, type Past } from './past/past.ts';
+import { stateBefore, type PastStates } from './past/past.ts';
 import { undoOf, type Undo } from './past/undone-flushes.ts';
 import { listState, planCarrying, type CarryingPlan } from './plan-carrying.ts';
 import { removeJobs } from './remove-carried.ts';
 import { UsedIds, worksOf } from './used-ids.ts';
 
 export interface Carrying {
-  readonly past: Past;
+  readonly past: PastStates;
   readonly undo: Pick<Undo, 'id' | 'before'>;
   readonly plan: CarryingPlan;
   /** The restored jobs that may run for a second time. */
@@ -35,7 +35,7 @@ export type Rest = CarryingPlan['sources'][number] & {
 };
 
 export async function prepareCarrying(
-  past: Past,
+  past: PastStates,
   undo: Carrying['undo'],
   signal: AbortSignal,
 ): Promise<Carrying> {

@@ -11,13 +11,13 @@ import { listJobs, type Listing } from './list-jobs.ts';
 import { OldResults } from './old-results.ts';
 import { findOwnKeys } from './own-keys.ts';
 import { laterSourcesOf, obstacleToCarrying, type Interval } from './past/interval.ts';
-import { stateBefore, type Entry, type Past } from './past/past.ts';
+import { stateBefore, type Entry, type PastStates } from './past/past.ts';
 import { listState } from './plan-carrying.ts';
 import type { Restored } from './sort-jobs.ts';
 import { UsedIds } from './used-ids.ts';
 
 export interface PreviewRequest {
-  readonly past: Past;
+  readonly past: PastStates;
   readonly client: Client;
   readonly signal: AbortSignal;
   /** The state to which the undo goes back. */

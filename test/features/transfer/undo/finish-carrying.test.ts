@@ -11,7 +11,7 @@ import {
 } from '../../../../src/features/transfer/cli/undo/carry-command.ts';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { HIGHEST_LEVEL } from '../../../../src/core/store/kv/model/format-constants.ts';
-import type { Past, State } from '../../../../src/features/transfer/undo/index.ts';
+import type { PastStates, State } from '../../../../src/features/transfer/undo/index.ts';
 import { listState } from '../../../../src/features/transfer/undo/plan-carrying.ts';
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { addBullMq, sidekiqJob, stateOf } from './job-states.ts';
@@ -39,7 +39,7 @@ function undone(restored: string[][], newer: string[][]) {
     plan: JSON.stringify({ command: '', selection, undo: FLUSH }),
   };
   const saved: State[] = [];
-  const past: Partial<Past> = {
+  const past: Partial<PastStates> = {
     flushAt: () => Promise.resolve(FLUSH),
     changesAfter: () =>
       Promise.resolve([{ ...UNDO.exchange, db: 0, change: 'replaced', replacement }]),
@@ -70,7 +70,7 @@ function undone(restored: string[][], newer: string[][]) {
     savedIds,
     finish: async () =>
       await finishCarrying(
-        await findNewerJobs(past as Past, UNDO, context as never),
+        await findNewerJobs(past as PastStates, UNDO, context as never),
         context as never,
       ),
   };

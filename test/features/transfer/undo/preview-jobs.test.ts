@@ -6,7 +6,7 @@ import { encodeCommand } from '../../../../src/core/store/kv/operations/command-
 import {
   previewJobs,
   type JobPreview,
-  type Past,
+  type PastStates,
 } from '../../../../src/features/transfer/undo/index.ts';
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { addBullMq, celeryMessage, sidekiqJob, stateOf } from './job-states.ts';
@@ -33,7 +33,7 @@ function previewOf(
     };
     if (index !== lostIdx) log[index] = encodeCommand({ kind: 'effects', ...entry });
   }
-  const past: Partial<Past> = {
+  const past: Partial<PastStates> = {
     location: 'archive',
     gapAfter: () => undefined,
     stateAt: () => Promise.resolve({ stateMachine: stateOf(RESTORED) } as never),
@@ -48,7 +48,7 @@ function previewOf(
     change: 'flushed' as const,
   }));
   return previewJobs({
-    past: past as Past,
+    past: past as PastStates,
     client: clientOf(redis, log),
     signal: new AbortController().signal,
     state: stateOf(restored),

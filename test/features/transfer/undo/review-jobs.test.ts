@@ -4,7 +4,7 @@ import { Interruption } from '../../../../src/cli/terminal/interruption.ts';
 import { Output } from '../../../../src/cli/terminal/output.ts';
 import { reviewJobs } from '../../../../src/features/transfer/cli/undo/review-jobs.ts';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
-import type { Past } from '../../../../src/features/transfer/undo/index.ts';
+import type { PastStates } from '../../../../src/features/transfer/undo/index.ts';
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { addBullMq, stateOf } from './job-states.ts';
 import { clientOf } from './local-cluster.ts';
@@ -23,14 +23,14 @@ beforeEach(() => {
 const FLUSH = { history: 1, index: 0, timeMs: 0, databases: [0], undone: new Map() };
 
 /** Reviews an undo in a terminal, while the queue has no newer job. `latest` is what a second check finds. */
-async function review(latest: Partial<Past>, flags = {}) {
+async function review(latest: Partial<PastStates>, flags = {}) {
   const past = {
     location: 'archive',
     gapAfter: () => undefined,
     catchUp: () => Promise.resolve(),
     changesAfter: () => Promise.resolve([]),
     ...latest,
-  } as Past;
+  } as PastStates;
   const output = new Output({ isJson: false });
   vi.spyOn(output, 'line').mockReturnValue();
   const warn = vi.spyOn(output, 'warn').mockReturnValue();
@@ -51,7 +51,7 @@ it('keeps the jobs that may still arrive, without a question', async () => {
   expect(await review({}, { 'keep-jobs': false })).toEqual({ keepsJobs: false, warnings: [] });
 });
 
-it.for<[string, Partial<Past>]>([
+it.for<[string, Partial<PastStates>]>([
   ['behind', { catchUp: () => Promise.reject(new OmnikvError('OMNIKV_NOT_ARCHIVED', 'behind')) }],
   [
     'replaced',

@@ -9,7 +9,7 @@ import {
   remainingOf,
   targetOf,
   type MarkedFlush,
-  type Past,
+  type PastStates,
   type UndoTarget,
 } from '../../undo/index.ts';
 import { AnsweredError } from '../../../../cli/terminal/answered-error.ts';
@@ -19,7 +19,7 @@ import { flushToJson, noteFlushes } from './render-flushes.ts';
 import { entriesCommand } from './undo-archive.ts';
 import { clusterTimeOf, needOf, type UndoContext } from './undo-context.ts';
 
-export async function chooseRecent(past: Past, context: UndoContext): Promise<UndoTarget> {
+export async function chooseRecent(past: PastStates, context: UndoContext): Promise<UndoTarget> {
   const { flags, output } = context;
   const need = needOf(context);
   const proposal = await runStep(output, 'searching for flushes', () => proposeFlushes(past, need));
@@ -53,7 +53,7 @@ export async function chooseRecent(past: Past, context: UndoContext): Promise<Un
 
 async function askWhich(
   listed: readonly MarkedFlush[],
-  { location }: Past,
+  { location }: PastStates,
   { flags, output, interruption }: UndoContext,
 ): Promise<MarkedFlush> {
   output.note(
@@ -78,7 +78,7 @@ async function askWhich(
 /** The last flush may be another one in each run, so a script must name the moment. */
 function needsMoment(
   proposed: readonly MarkedFlush[],
-  { histories }: Past,
+  { histories }: PastStates,
   { flags }: UndoContext,
 ): OmnikvError {
   const hasHistories = flags.history === undefined && histories.length > 1;

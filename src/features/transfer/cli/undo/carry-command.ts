@@ -24,7 +24,7 @@ import {
   restsOf,
   type Carrying,
   type Entry,
-  type Past,
+  type PastStates,
   type Rest,
 } from '../../undo/index.ts';
 import { applyBucketFlags } from '../../../backup/cli/bucket-flags.ts';
@@ -72,7 +72,7 @@ export async function carryAfterExchange(
  */
 export async function findUnaskedCarrying(
   undo: Carrying['undo'],
-  past: Past | undefined,
+  past: PastStates | undefined,
   context: UndoContext,
 ): Promise<Carrying | OmnikvError | undefined> {
   try {
@@ -170,7 +170,7 @@ async function reportingFailure(
 }
 
 export function findNewerJobs(
-  past: Past,
+  past: PastStates,
   undo: Carrying['undo'],
   context: UndoContext,
 ): Promise<Carrying> {

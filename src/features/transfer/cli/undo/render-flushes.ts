@@ -7,7 +7,7 @@ import {
   isBefore,
   nameDatabases,
   type MarkedFlush,
-  type Past,
+  type PastStates,
   type UndoTarget,
 } from '../../undo/index.ts';
 import { counted } from '../../../../cli/terminal/counted.ts';
@@ -17,7 +17,7 @@ import { renderTable, type JsonObject, type Output } from '../../../../cli/termi
 export function noteFlushes(
   output: Output,
   flushes: readonly MarkedFlush[],
-  past: Past,
+  past: PastStates,
   nowMs: number,
 ): void {
   if (output.isJson) return;
@@ -51,7 +51,7 @@ export function noteTarget(
   if (gap !== undefined) output.note(`${gap}, so no newer job can be kept`);
 }
 
-export function flushToJson(flush: MarkedFlush, past: Past): JsonObject {
+export function flushToJson(flush: MarkedFlush, past: PastStates): JsonObject {
   const { timeMs, index, history, user = null, credential = null, databases } = flush;
   const facts = { time: formatTime(timeMs), index, history, user, credential, databases };
   return {
@@ -61,7 +61,7 @@ export function flushToJson(flush: MarkedFlush, past: Past): JsonObject {
   };
 }
 
-function marksOf(flush: MarkedFlush, past: Past): string[] {
+function marksOf(flush: MarkedFlush, past: PastStates): string[] {
   const { undone, databases } = flush;
   if (undone.size === databases.length) return ['undone'];
   if (past.lossOf(flush) !== undefined) return ['dropped'];

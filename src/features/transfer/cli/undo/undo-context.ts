@@ -6,7 +6,7 @@ import type { Client } from '../../../../core/client/index.ts';
 import type { Moment } from '../../../backup/archive/index.ts';
 import type { ReadingKey } from '../../../backup/object-store/index.ts';
 import { clusterExchange, readTime } from '../../../redis/key-readers/index.ts';
-import type { Need, NodeAccess } from '../../undo/index.ts';
+import type { UndoRequirements, NodeAccess } from '../../undo/index.ts';
 import type { ReplacementFlags, SourceFlags } from '../import-flags.ts';
 import type { SaveContext } from '../save-replaced.ts';
 
@@ -28,7 +28,7 @@ export interface UndoContext extends SaveContext, Pick<NodeAccess, 'nodeClient'>
   readonly client: Client;
 }
 
-export function needOf({ moment, flags }: UndoContext): Need {
+export function needOf({ moment, flags }: UndoContext): UndoRequirements {
   return { moment, db: flags.db, keepsJobs: flags['keep-jobs'] === true };
 }
 

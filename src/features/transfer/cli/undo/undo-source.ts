@@ -12,7 +12,7 @@ import {
   stateBefore,
   targetAt,
   type Entry,
-  type Past,
+  type PastStates,
   type Sources,
   type State,
   type UndoTarget,
@@ -71,13 +71,13 @@ async function rejectShiftedTime(timeMs: number, context: UndoContext): Promise<
 }
 
 /** Returns a past that has a flush, and all that has followed it up to its undo. */
-export function openPastAfter({ index }: Entry, context: UndoContext): Promise<Past> {
+export function openPastAfter({ index }: Entry, context: UndoContext): Promise<PastStates> {
   const moment = { kind: 'before', idx: index } as const;
   return choosePast({ moment, keepsJobs: true, hasBegun: true }, sourcesOf(context));
 }
 
 /** Waits until every flush, swap and replacement so far is known. The caller says what a failure leaves behind. */
-export async function awaitAllChanges(past: Past, { output }: UndoContext): Promise<void> {
+export async function awaitAllChanges(past: PastStates, { output }: UndoContext): Promise<void> {
   const label = past.location === undefined ? 'asking the nodes' : 'waiting for the archive';
   await runStep(output, label, () => past.catchUp());
 }

@@ -26,7 +26,13 @@ import {
 } from '../../../backup/archive/index.ts';
 import type { ReadingKey } from '../../../backup/object-store/index.ts';
 import { readAppliedIdx } from '../../../redis/key-readers/index.ts';
-import { LIVE_HISTORY, type Entry, type FlushSearch, type OnEntry, type Past } from './past.ts';
+import {
+  LIVE_HISTORY,
+  type Entry,
+  type FlushSearch,
+  type OnEntry,
+  type PastStates,
+} from './past.ts';
 
 export interface ArchivePastOptions {
   readonly location: string;
@@ -45,7 +51,7 @@ export interface ArchivePastOptions {
 }
 
 /** What an undo asks of the past. */
-export interface Need {
+export interface UndoRequirements {
   /** `latest` stands for the state before the last flush. */
   readonly moment: Moment;
   readonly db?: number | undefined;
@@ -57,7 +63,7 @@ export interface Need {
 
 type Range = Catalog['contents']['ranges'][number];
 
-export class ArchivePast implements Past {
+export class ArchivePast implements PastStates {
   readonly #catalog: Catalog;
   readonly #options: ArchivePastOptions;
 
@@ -93,7 +99,7 @@ export class ArchivePast implements Past {
   }
 
   /** An archiver stores a write some seconds after the cluster, and the user may be faster than that (Y33). */
-  async reach(need: Need, maxWaitMs = Infinity): Promise<void> {
+  async reach(need: UndoRequirements, maxWaitMs = Infinity): Promise<void> {
     const { moment } = need;
     const { client, deadlineMs, waitMs, signal, warn } = this.#options;
     // The archiver adds only to the last history, so there is nothing to wait for in an earlier one.
@@ -198,7 +204,7 @@ export class ArchivePast implements Past {
     );
   }
 
-  #isBehind(need: Need, neededIdx: number, waitedMs: number): OmnikvError {
+  #isBehind(need: UndoRequirements, neededIdx: number, waitedMs: number): OmnikvError {
     const last = this.#ranges.at(-1);
     const state =
       last === undefined
@@ -211,7 +217,7 @@ export class ArchivePast implements Past {
     return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, { suggestions });
   }
 
-  #isAhead(need: Need): OmnikvError {
+  #isAhead(need: UndoRequirements): OmnikvError {
     const message = `the archive has more entries than the cluster, which may run on an older copy of its disks${outcomeOf(need)}`;
     return new OmnikvError('OMNIKV_NOT_ARCHIVED', message, {
       suggestions: [
@@ -222,7 +228,7 @@ export class ArchivePast implements Past {
   }
 }
 
-function outcomeOf({ hasBegun }: Need): string {
+function outcomeOf({ hasBegun }: UndoRequirements): string {
   return hasBegun === true ? '' : '; nothing was replaced';
 }
 

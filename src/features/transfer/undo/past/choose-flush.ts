@@ -10,14 +10,14 @@ import {
   type Flush,
   type RecentFlushes,
 } from '../../../backup/archive/index.ts';
-import type { Need } from './archive-past.ts';
+import type { UndoRequirements } from './archive-past.ts';
 import { cannotCarry } from './interval.ts';
-import type { Past } from './past.ts';
+import type { PastStates } from './past.ts';
 import { isBefore, markFlush, type MarkedFlush, type Undo } from './undone-flushes.ts';
 
 /** What the user has chosen to undo. */
 export interface UndoTarget {
-  readonly past: Past;
+  readonly past: PastStates;
   /** Undefined for a moment that is not just before a flush. */
   readonly flush: MarkedFlush | undefined;
   /** The databases that go back to before the flush. */
@@ -36,7 +36,10 @@ export interface Proposal extends Pick<RecentFlushes, 'changes' | 'hasGap'> {
 const LISTED_COUNT = 10;
 
 /** Throws if there is no flush. */
-export async function proposeFlushes(past: Past, { moment, db }: Need): Promise<Proposal> {
+export async function proposeFlushes(
+  past: PastStates,
+  { moment, db }: UndoRequirements,
+): Promise<Proposal> {
   const { flushes, nearby, changes, hasGap } = await past.recentFlushes({
     history: moment.history,
     db,
@@ -69,8 +72,8 @@ function largestOf(flushes: readonly Flush[], db: number | undefined): Set<Flush
 /** Returns an error if the last listed flush may not be the latest one, which a node of 0.8.0 can omit (Y58). */
 export function objectionToList(
   { listed }: Proposal,
-  past: Past,
-  { db }: Need,
+  past: PastStates,
+  { db }: UndoRequirements,
 ): OmnikvError | undefined {
   const last = listed.at(-1)!;
   if (!past.omitsFlushAfter(last, db)) return undefined;
@@ -90,8 +93,8 @@ export function objectionToList(
  */
 export function objectionTo(
   flush: MarkedFlush,
-  past: Past,
-  { db, keepsJobs }: Need,
+  past: PastStates,
+  { db, keepsJobs }: UndoRequirements,
 ): OmnikvError | undefined {
   if (!isOpen(flush, db) && !keepsJobs) {
     const { exchange } = flush.undone.get(selectedOf(flush, db)[0]!)!;
@@ -116,7 +119,7 @@ export function objectionTo(
 /** The target for a flush of a proposal. It leaves out the databases in which the flush has been undone. */
 export function targetOf(
   flush: MarkedFlush,
-  past: Past,
+  past: PastStates,
   { changes }: Proposal,
   db: number | undefined,
 ): UndoTarget {
@@ -126,8 +129,8 @@ export function targetOf(
 
 /** The target for a moment that the user has named. */
 export async function targetAt(
-  past: Past,
-  { moment, db, keepsJobs }: Need,
+  past: PastStates,
+  { moment, db, keepsJobs }: UndoRequirements,
   warn: (text: string) => void,
 ): Promise<UndoTarget> {
   const flush =
@@ -193,7 +196,7 @@ function selectedOf(flush: Flush, db: number | undefined): readonly number[] {
   return db === undefined ? flush.databases : [db];
 }
 
-function lossError(flush: Flush, past: Past): OmnikvError | undefined {
+function lossError(flush: Flush, past: PastStates): OmnikvError | undefined {
   const loss = past.lossOf(flush);
   if (loss === undefined) return undefined;
   const message = `${describeFlush(flush)} cannot be undone, because ${loss}; nothing was replaced`;

@@ -5,9 +5,9 @@
 
 import { errorIdOf, type OmnikvError } from '../../../../core/base/errors.ts';
 import type { ArchiveSource, Flush } from '../../../backup/archive/index.ts';
-import type { ArchivePast, Need } from './archive-past.ts';
+import type { ArchivePast, UndoRequirements } from './archive-past.ts';
 import { withoutArchive, type NodesPast } from './nodes-past.ts';
-import { LIVE_HISTORY, type Past } from './past.ts';
+import { LIVE_HISTORY, type PastStates } from './past.ts';
 
 export interface Sources {
   readonly nodes: NodesPast;
@@ -29,7 +29,7 @@ export interface FoundArchive {
 /** An archiver with the default interval stores a flush within this time. */
 const BRIEF_WAIT_MS = 8_000;
 
-export async function choosePast(need: Need, sources: Sources): Promise<Past> {
+export async function choosePast(need: UndoRequirements, sources: Sources): Promise<PastStates> {
   const { nodes, archiveRole, step } = sources;
   const { kind, history = LIVE_HISTORY } = need.moment;
   if (kind === 'at' || history !== LIVE_HISTORY) {
@@ -71,7 +71,11 @@ export async function choosePast(need: Need, sources: Sources): Promise<Past> {
 }
 
 /** Throws the error if the cluster has no archive. */
-async function archiveOr(error: unknown, need: Need, sources: Sources): Promise<Past> {
+async function archiveOr(
+  error: unknown,
+  need: UndoRequirements,
+  sources: Sources,
+): Promise<PastStates> {
   const archive = await reachArchive(need, sources);
   if (archive === undefined) throw error;
   return archive;
@@ -95,13 +99,16 @@ async function archivedState(
 }
 
 /** The flushes that the user may mean. */
-async function candidatesIn(nodes: NodesPast, { moment, db }: Need): Promise<readonly Flush[]> {
+async function candidatesIn(
+  nodes: NodesPast,
+  { moment, db }: UndoRequirements,
+): Promise<readonly Flush[]> {
   if (moment.kind !== 'before') return (await nodes.recentFlushes({ db })).nearby;
   return nodes.records.flushes.filter(({ index }) => index === moment.idx);
 }
 
 async function reachArchive(
-  need: Need,
+  need: UndoRequirements,
   { openArchive, step, note }: Sources,
 ): Promise<ArchivePast | undefined> {
   const found = await openArchive(false);
@@ -114,7 +121,7 @@ async function reachArchive(
 
 /** Returns undefined if the archive cannot be read or is behind. With `isNeeded`, a running archiver gets the whole wait. */
 export async function tryArchive(
-  need: Need,
+  need: UndoRequirements,
   sources: Sources,
   isNeeded: boolean,
 ): Promise<ArchivePast | undefined> {

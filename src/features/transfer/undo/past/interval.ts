@@ -8,7 +8,7 @@ import {
   type DatabaseChange,
   type Flush,
 } from '../../../backup/archive/index.ts';
-import type { Entry, Past } from './past.ts';
+import type { Entry, PastStates } from './past.ts';
 import { isBefore } from './undone-flushes.ts';
 
 /** What happened to some databases between a flush and its undo. */
@@ -44,7 +44,7 @@ export function laterSourcesOf({ changes }: Interval): Pick<Flush, 'index' | 'da
  */
 export function obstacleToCarrying(
   { flush, databases, changes }: Interval,
-  past: Past,
+  past: PastStates,
   exchange?: Entry,
 ): string | undefined {
   const other = databases.find((db) => !flush.databases.includes(db));

@@ -2,9 +2,9 @@
 
 import { errorIdOf, reasonOf } from '../../../../core/base/errors.ts';
 import type { Flush } from '../../../backup/archive/index.ts';
-import type { Need } from './archive-past.ts';
+import type { UndoRequirements } from './archive-past.ts';
 import { tryArchive, type Sources } from './choose-past.ts';
-import type { Past } from './past.ts';
+import type { PastStates } from './past.ts';
 import { isBefore } from './undone-flushes.ts';
 
 export type LaterFlush =
@@ -14,7 +14,7 @@ export type LaterFlush =
 
 /** Decides whether the last flush follows the exchange of the replacement with this id. */
 export async function flushAfterExchange(
-  past: Past,
+  past: PastStates,
   id: string,
   db: number | undefined,
 ): Promise<LaterFlush> {
@@ -38,7 +38,7 @@ export async function flushAfterExchange(
 /** Asks the nodes, and the archive if they do not know. A source that fails counts as not knowing. */
 export async function findLaterFlush(
   id: string,
-  need: Need,
+  need: UndoRequirements,
   sources: Sources,
 ): Promise<LaterFlush> {
   const { nodes, step } = sources;

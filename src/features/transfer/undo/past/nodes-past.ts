@@ -30,7 +30,7 @@ import {
   type Entry,
   type FlushSearch,
   type OnEntry,
-  type Past,
+  type PastStates,
   type ScopedEntry,
 } from './past.ts';
 
@@ -38,7 +38,7 @@ type Snapshot = ReturnType<NodeRecords['snapshotsBefore']>[number];
 
 const START_NODES = advice`If a node is down, start it. Then: ${again()}`;
 
-export class NodesPast implements Past {
+export class NodesPast implements PastStates {
   readonly location = undefined;
   readonly histories = [LIVE_HISTORY];
   /** Gets a state elsewhere if no node can send it, or throws the error. */

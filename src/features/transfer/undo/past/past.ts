@@ -20,7 +20,7 @@ export type ScopedEntry = Entry & Partial<Pick<Flush, 'databases'>>;
 /** The number of the log that the nodes run on, which is their only history. An archive numbers its histories from 1 (Y57). */
 export const LIVE_HISTORY = 0;
 
-export interface Past {
+export interface PastStates {
   /** The location of the archive, or undefined for the nodes. */
   readonly location: string | undefined;
   /** The numbers of the histories, oldest first. */
@@ -56,6 +56,6 @@ export interface FlushSearch {
 
 export type OnEntry = (entry: Uint8Array, index: number) => void;
 
-export function stateBefore(past: Past, { history, index }: Entry): Promise<ArchiveSource> {
+export function stateBefore(past: PastStates, { history, index }: Entry): Promise<ArchiveSource> {
   return past.stateAt({ kind: 'before', idx: index, history });
 }

@@ -2,7 +2,7 @@
 
 import type { ArchiveSource, DatabaseChange, Flush } from '../../../backup/archive/index.ts';
 import { parsePlan, type ImportData } from '../../import/index.ts';
-import { LIVE_HISTORY, type Entry, type Past } from './past.ts';
+import { LIVE_HISTORY, type Entry, type PastStates } from './past.ts';
 
 type Origin = NonNullable<ImportData['undo']>;
 
@@ -31,7 +31,7 @@ export function markFlush(flush: Flush, changes: readonly DatabaseChange[]): Mar
 }
 
 /** What an undo records about the state to which it goes back, in a form that both the archive and the nodes' records can place in their log (Y57). */
-export function originOf({ history, snapshotIdx: index }: ArchiveSource, past: Past): Origin {
+export function originOf({ history, snapshotIdx: index }: ArchiveSource, past: PastStates): Origin {
   return { history, index, isOfEarlierLog: history !== past.histories.at(-1) || undefined };
 }
 
