@@ -31,6 +31,11 @@ import { ManualDisk } from './manual-disk.ts';
 import { ManualScheduler } from './manual-scheduler.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 import type { ReplicaOptions } from '../../src/core/node/replica/replica-options.ts';
+import { OutcomeRecorder } from '../../src/features/machine/replica/outcome-recorder.ts';
+import {
+  RedisService,
+  type RedisServiceOptions,
+} from '../../src/features/redis/replica/redis-service.ts';
 
 const TICK_MS = 10;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
@@ -79,6 +84,8 @@ export class ReplicaNode implements ReplySink {
       storage: disk,
       stateMachine: this.stateMachine,
       ports: { clock: world.scheduler, scheduler: world.scheduler, logger: silentLogger },
+      redis: (context) => new RedisService(context, world.replicaOptions),
+      machine: (context) => new OutcomeRecorder(context),
       diskRoom: () => this.diskRoom,
       memoryBudget: () => this.memoryBudget,
       snapshots: { store: snapshots, clusterId: CLUSTER_ID, distances: world.distances },
@@ -145,20 +152,15 @@ export class ReplicaNode implements ReplySink {
   }
 }
 
+type WorldOptions = RedisServiceOptions &
+  Pick<
+    ReplicaOptions,
+    'versionOf' | 'freeLogBytes' | 'historySizes' | 'redisSliceEffects' | 'spareDisk' | 'wallMs'
+  >;
+
 export class ReplicaWorld {
   readonly distances;
-  readonly replicaOptions: Pick<
-    ReplicaOptions,
-    | 'versionOf'
-    | 'freeLogBytes'
-    | 'historySizes'
-    | 'redisWorkLimit'
-    | 'redisPartBytes'
-    | 'redisSliceEffects'
-    | 'spareDisk'
-    | 'scrypt'
-    | 'wallMs'
-  >;
+  readonly replicaOptions: WorldOptions;
   readonly optionsOf: (
     pid: number,
     scheduler: ManualScheduler,
@@ -184,18 +186,7 @@ export class ReplicaWorld {
   constructor(
     count: number,
     distances = DEFAULT_DISTANCES,
-    replicaOptions: Pick<
-      ReplicaOptions,
-      | 'versionOf'
-      | 'freeLogBytes'
-      | 'historySizes'
-      | 'redisWorkLimit'
-      | 'redisPartBytes'
-      | 'redisSliceEffects'
-      | 'spareDisk'
-      | 'scrypt'
-      | 'wallMs'
-    > = {},
+    replicaOptions: WorldOptions = {},
     optionsOf: (
       pid: number,
       scheduler: ManualScheduler,

@@ -10,7 +10,7 @@ import type { Load, Mutant } from '../mutant.ts';
 const DOWNTIME = 'src/core/node/replica/time/downtime.ts';
 const LAST_READING = 'src/core/node/replica/time/last-reading.ts';
 const LOG_CLOCK = 'src/core/node/replica/time/log-clock.ts';
-const SWEEPER = 'src/core/node/replica/requests/sweeper.ts';
+const OVERDUE_READS = 'src/core/node/replica/requests/overdue-reads.ts';
 
 async function clusterOf(load: Load): Promise<WorldModule.DowntimeWorld> {
   const { DowntimeWorld } = await load<typeof WorldModule>(
@@ -329,7 +329,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     features: ['outages'],
     edits: [
       {
-        file: SWEEPER,
+        file: OVERDUE_READS,
         find: "this.#hold(read, cutoffMs) : { kind: 'refused', refusal }",
         replace: 'this.#hold(read, cutoffMs) : undefined',
       },
@@ -343,9 +343,7 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     title: 'a Redis read waits for the removal of a key that a full disk cannot store',
     takenFrom: 'V21',
     features: ['outages'],
-    edits: [
-      { file: SWEEPER, find: 'obstacle && `MISCONF ${obstacle.message}`', replace: 'undefined' },
-    ],
+    edits: [{ file: OVERDUE_READS, find: 'obstacle?.message', replace: 'undefined' }],
     async kill(load) {
       const body = { kind: 'redisRead', batch: batchOf(['GET token']) } as const;
       assert.equal((await readOnFullDisks(load, body, true))?.kind, 'redisPart');
@@ -356,7 +354,9 @@ export const DOWNTIME_MUTANTS: readonly Mutant[] = [
     title: 'a read waits for the removal of a key that followers with full disks never accept',
     takenFrom: 'V21',
     features: ['outages'],
-    edits: [{ file: SWEEPER, find: 'this.#options.isQuorumStalled()', replace: 'false' }],
+    edits: [
+      { file: OVERDUE_READS, find: 'this.#options.slowDisks.isQuorumStalled', replace: 'false' },
+    ],
     async kill(load) {
       assert.equal((await readOnFullDisks(load, GET_TOKEN, false))?.kind, 'refused');
     },

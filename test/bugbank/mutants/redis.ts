@@ -235,7 +235,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G14',
     edits: [
       {
-        file: 'src/core/node/replica/requests/sweeper.ts',
+        file: 'src/core/node/replica/requests/overdue-reads.ts',
         find: 'if (this.found.keys.length === 0) return outcome;',
         replace: 'return outcome;',
       },

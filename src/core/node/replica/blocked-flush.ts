@@ -8,6 +8,7 @@
  */
 
 import { DEFAULT_ELECTION_TICK_TIMEOUT, TICK_MS } from '../../base/limits.ts';
+import type { Clock } from '../../base/platform/ports/index.ts';
 import type { Consensus } from './ports/consensus.ts';
 
 /** A shorter freeze does not outlast a heartbeat round. */
@@ -33,7 +34,7 @@ interface Hold {
 export interface BlockedFlushOptions {
   readonly consensus: Pick<Consensus, 'getCurrentLeader'>;
   readonly connected: ReadonlySet<number>;
-  readonly nowMs: () => number;
+  readonly clock: Clock;
 }
 
 export class BlockedFlush {
@@ -46,7 +47,7 @@ export class BlockedFlush {
 
   /** Reports a flush that began at `startedAtMs`, and has completed on the event loop. */
   completed(startedAtMs: number): void {
-    const nowMs = this.#options.nowMs();
+    const nowMs = this.#options.clock.nowMs();
     const tookMs = nowMs - startedAtMs;
     if (tookMs < MIN_BLOCKED_MS) return;
     const leader = this.#options.consensus.getCurrentLeader()?.pid;
@@ -58,7 +59,7 @@ export class BlockedFlush {
   heartbeatFrom(pid: number): void {
     const hold = this.#hold;
     if (hold?.leader !== pid) return;
-    const nowMs = this.#options.nowMs();
+    const nowMs = this.#options.clock.nowMs();
     if (nowMs - hold.heardAtMs >= BURST_MS) hold.heardCount += 1;
     hold.heardAtMs = nowMs;
   }
@@ -66,10 +67,10 @@ export class BlockedFlush {
   /** Returns whether the protocol may see this tick. A leader never holds its own clock. */
   onTick(): boolean {
     if (this.#hold === undefined) return true;
-    const { consensus, connected, nowMs } = this.#options;
+    const { consensus, connected, clock } = this.#options;
     const { leader, untilMs, heardCount } = this.#hold;
     const isFollowing = connected.has(leader) && consensus.getCurrentLeader()?.pid === leader;
-    if (isFollowing && heardCount < RECOVERY_HEARTBEATS && nowMs() < untilMs) return false;
+    if (isFollowing && heardCount < RECOVERY_HEARTBEATS && clock.nowMs() < untilMs) return false;
     this.#hold = undefined;
     return true;
   }

@@ -4,12 +4,11 @@ import type { Audience } from '../../base/advice/index.ts';
 import type { Message } from '../../log/omnipaxos/model/messages.ts';
 import type { ProtocolEvent } from '../../log/omnipaxos/omnipaxos.ts';
 import type { Storage } from '../../log/omnipaxos/model/storage-port.ts';
-import type { DiskRoom } from '../../log/storage/directory/disk-reserve.ts';
+import type { DiskRoom, SpareDisk } from '../../log/storage/directory/disk-reserve.ts';
 import type { KeptLog } from '../../log/storage/kept/kept-log.ts';
 import type { SideMessage } from '../../store/wire/relay-codec.ts';
+import type { MachineContext, MachinePort, RedisContext, RedisPort } from './feature-ports.ts';
 import type { Consensus } from './ports/consensus.ts';
-import type { SpareDisk } from '../../../features/redis/replica/capacity.ts';
-import type { Scrypt } from '../../../features/redis/replica/chosen-passwords.ts';
 import type { MemoryBudget } from './requests/headroom.ts';
 import type { TableLimits } from './requests/proposer.ts';
 import type { ReturnTiming } from './requests/return-wait.ts';
@@ -47,6 +46,10 @@ export interface ReplicaOptions {
   readonly stateMachine: StateMachine;
   readonly ports: ReplicaPorts;
   readonly handlers: ReplicaHandlers;
+  /** Builds the Redis port of a store. If undefined, the replica rejects Redis requests. */
+  readonly redis: ((context: RedisContext) => RedisPort) | undefined;
+  /** Builds the port that a user's machine needs. The store ignores it. */
+  readonly machine: ((context: MachineContext) => MachinePort) | undefined;
   /** Returns which writes the free disk space allows (D19). Default: all of them. */
   readonly diskRoom?: () => DiskRoom;
   /** Returns the disk space that a large Redis command may use. Default: no limit. */
@@ -84,16 +87,8 @@ export interface ReplicaOptions {
   readonly leaderReturn?: ReturnTiming | undefined;
   /** The interval at which the host calls `tick`. Default: `TICK_MS`. */
   readonly tickMs?: number;
-  /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */
-  readonly redisWorkLimit?: number | undefined;
-  /** Computes the hash of a chosen password in another thread. If omitted, none is accepted. */
-  readonly scrypt?: Scrypt;
-  /** Default: `REDIS_PART_BYTES`. The simulator uses less, because its commands are small. */
-  readonly redisPartBytes?: number;
-  /** Default: `REDIS_SLICE_EFFECTS`. The simulator uses less for the same reason. */
+  /** Default: `REDIS_SLICE_EFFECTS`. The simulator uses less, because its commands are small. */
   readonly redisSliceEffects?: number;
-  /** See `OverlapOptions.overlapMarginBytes`. The simulator uses less, because its quotas are small. */
-  readonly redisOverlapMarginBytes?: number;
   /** How much history the node keeps for watches. */
   readonly historySizes?: ChangeHistorySizes;
   /** If omitted, the log is never compacted, and a log that refers to a snapshot cannot be used. */

@@ -28,14 +28,13 @@ import type { ReceivedSideMessage } from '../../store/wire/relay-codec.ts';
 import { isForLeader, isHandledBy, isRedisRequest } from '../../store/wire/requests.ts';
 import type { Authorizer } from './access/authorizer.ts';
 import { stampWrites } from './admission.ts';
+import type { CommandListener, RedisPort } from './feature-ports.ts';
 import { Idleness } from './idleness.ts';
 import type { MessageGate } from './message-gate.ts';
 import { PeerProgress } from './peer-progress.ts';
-import type { Consensus, OmniPaxosStatus } from './ports/consensus.ts';
+import type { Consensus, DecidedLog, OmniPaxosStatus } from './ports/consensus.ts';
 import { repeatPending } from './protocol-events.ts';
-import type { RedisService } from '../../../features/redis/replica/redis-service.ts';
 import type { ReplicaOptions } from './replica-options.ts';
-import type { DecidedLog } from '../../../features/machine/replica/applied-commands.ts';
 import { ReplicaParts, type PartsOwner } from './replica-parts.ts';
 import type { HandOverRequest, OnHandOver } from './requests/hand-over.ts';
 import { refusesWrites, type Proposer } from './requests/proposer.ts';
@@ -54,7 +53,6 @@ import type { SlowDisks } from './requests/slow-disks.ts';
 import { isResponse } from './snapshot/peer-responses.ts';
 import type { Snapshots } from './snapshot/snapshots.ts';
 import { Turn } from './turn.ts';
-import type { EventListener } from '../../../features/redis/engine/execution/unit-context.ts';
 
 export class Replica {
   /** A replica that still runs has contained each of these failures to a Redis command (G13). */
@@ -69,7 +67,7 @@ export class Replica {
   readonly #consensus: Consensus;
   readonly #proposer: Proposer;
   readonly #reader: Reader;
-  readonly #redis: RedisService;
+  readonly #redis: RedisPort;
   readonly #relay: Relay;
   readonly #authorizer: Authorizer;
   readonly #slowDisks: SlowDisks;
@@ -132,12 +130,12 @@ export class Replica {
 
   /** The Unix time of each database's last flush, unless an admin has undone or forgotten it. */
   get flushTimes(): ReadonlyMap<number, number> {
-    return this.#parts.flushes?.openFlushes() ?? new Map();
+    return this.#redis.flushTimes;
   }
 
   /** Sets or removes the listener for the commands that this node executes as the leader. */
-  watchCommands(listener: EventListener | undefined): void {
-    this.#redis.runner.onEvent = listener;
+  watchCommands(listener: CommandListener | undefined): void {
+    this.#redis.watchCommands(listener);
   }
 
   /** What an operator should know about. */

@@ -30,7 +30,7 @@ export class Turn {
     handleEvents(parts);
     logClock.beginTurn();
     const isDraining = admitRequests(parts);
-    parts.outcomeRecorder?.afterWrites();
+    parts.machine?.afterWrites();
     const nowMs = parts.nowMs();
     parts.handOver.poll(nowMs);
     // Send AcceptDecide before the local flush, so that all disks write in parallel. This is safe
@@ -59,7 +59,7 @@ export class Turn {
     // Reads must wait while a snapshot is loading. The end of the load schedules a turn.
     const hasReads = (nativePolls.hasDue || reader.hasScans) && !parts.isLoading;
     const hasWork = redis.hasWork || (!isDraining && logClock.hasWork);
-    return hasNext || hasAppended || hasReads || hasWork || parts.outcomeRecorder?.hasWork === true;
+    return hasNext || hasAppended || hasReads || hasWork || parts.machine?.hasWork === true;
   }
 
   /**

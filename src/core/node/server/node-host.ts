@@ -23,7 +23,6 @@ import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import { nodeRandom } from '../../base/platform/node/node-random.ts';
 import { nodeScheduler } from '../../base/platform/node/node-scheduler.ts';
-import { scrypt } from '../../base/platform/node/scrypt.ts';
 import { nodeSocketFiles } from '../../base/platform/node/socket-file.ts';
 import type { Logger } from '../../base/platform/ports/index.ts';
 import type { ReplicaOptions } from '../replica/replica-options.ts';
@@ -94,7 +93,8 @@ export interface NodeHostOptions {
   /** Whether a backup can read the state from memory, which is a reason to outlive the log (D50). */
   readonly servesMemory?: boolean;
   readonly stateMachine: KvStateMachine;
-  readonly redisWorkLimit?: number | undefined;
+  readonly redis: ReplicaOptions['redis'];
+  readonly machine: ReplicaOptions['machine'];
   readonly memoryBudget?: ReplicaOptions['memoryBudget'];
   /** Where `socketServer.listen` listens. Empty for an embedded node that has only a TLS port. */
   readonly socketPath: string;
@@ -272,8 +272,8 @@ export class NodeHost {
       downtime: this.#downtimePorts(),
       leaderReturn: DEFAULT_RETURN_TIMING,
       tickMs: this.#options.tickMs,
-      redisWorkLimit: this.#options.redisWorkLimit,
-      scrypt,
+      redis: this.#options.redis,
+      machine: this.#options.machine,
       canRelayTo: (to) => canRelayTo(this.links, to),
       canSendChunkTo: (to) => canSendChunkTo(this.links, to),
       handlers: {

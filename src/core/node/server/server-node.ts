@@ -89,6 +89,8 @@ import { OwnRequests } from '../../../features/hosts/access/own-requests.ts';
 import { ExpectationWriter } from '../../../features/redis/node/expectation-writer.ts';
 import { QueueWatch } from '../../../features/queues/node/queue-watch.ts';
 import { undoFilesOf } from '../../store/undo/undo-files.ts';
+import { scrypt } from '../../base/platform/node/scrypt.ts';
+import { RedisService } from '../../../features/redis/replica/redis-service.ts';
 
 export interface ServerNodeOptions {
   readonly layout: ClusterLayout;
@@ -366,7 +368,8 @@ export class ServerNode {
       clusterId,
       protocol: config.omniPaxos,
       tickMs: config.tickMs,
-      redisWorkLimit: config.redisWorkLimit,
+      redis: (context) => new RedisService(context, { workLimit: config.redisWorkLimit, scrypt }),
+      machine: undefined,
       hasJoined: readMembershipFile(nodeFileSystem, dataPath)?.isJoining === true,
       storage: this.#storage,
       dataPath,

@@ -76,6 +76,7 @@ import { isNodeId, type EmbeddedSettings } from './settings.ts';
 import { Conditions, withDeadline } from './waiting.ts';
 import { Startup } from './startup.ts';
 import { statusService } from './status-server.ts';
+import { OutcomeRecorder } from '../replica/outcome-recorder.ts';
 
 export interface EmbeddedNodeParts {
   readonly settings: EmbeddedSettings;
@@ -581,6 +582,8 @@ export class EmbeddedNode<State, Command, Result> implements ReplicatedNode<
       dataPath: dataPathOf(settings),
       countsDowntime: settings.countsDowntime,
       stateMachine: this.#stateMachine,
+      redis: undefined,
+      machine: (context) => new OutcomeRecorder(context),
       socketPath: socketPathOf(settings),
       hasPort: credentials !== undefined,
       endpointOf: (peer) => this.#endpointOf(peer),

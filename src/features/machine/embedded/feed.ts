@@ -5,7 +5,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { decodeData } from '../state/data-codec.ts';
 import type { MachineApplication } from '../state/application/machine-application.ts';
-import { AppliedCommands, type DecidedLog } from '../replica/applied-commands.ts';
+import type { DecidedLog } from '../../../core/node/replica/ports/consensus.ts';
+import { AppliedCommands } from '../replica/applied-commands.ts';
 import { notFinished } from './calls.ts';
 import type { AppliedCommand } from './replicated-node.ts';
 

@@ -3,13 +3,11 @@
 import { EFFECTS_LEVEL } from '../../../core/store/kv/model/format-constants.ts';
 import { isOperationEntry } from '../../../core/store/kv/operations/command-codec.ts';
 import { isEffect } from '../../../core/store/kv/operations/machine.ts';
-import type { Consensus } from '../../../core/node/replica/ports/consensus.ts';
+import type { DecidedLog } from '../../../core/node/replica/ports/consensus.ts';
 import { decodeEntry } from '../../../core/node/replica/outcomes/decode-entry.ts';
 import { RecordedOutcomes } from '../../../core/node/replica/outcomes/recorded-outcomes.ts';
 
 const READ_BYTES = 16 * 1_024;
-
-export type DecidedLog = Pick<Consensus, 'getCompactedIdx' | 'getDecidedIdx' | 'readDecided'>;
 
 /** The command and the result are encoded. */
 export interface LoggedCommand {

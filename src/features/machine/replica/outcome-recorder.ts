@@ -20,7 +20,6 @@
  */
 
 import { SLICE_MS } from '../../../core/base/limits.ts';
-import type { Clock } from '../../../core/base/platform/ports/index.ts';
 import type { DryRun } from '../../../core/store/kv/kv-state-machine.ts';
 import { LEVEL_9, OPERATOR_LEVEL } from '../../../core/store/kv/model/format-constants.ts';
 import {
@@ -36,15 +35,10 @@ import {
 } from '../../../core/store/kv/operations/machine.ts';
 import { piecesOf } from '../../../core/store/kv/operations/recorded-effects.ts';
 import { ballotsEqual, type Ballot } from '../../../core/log/omnipaxos/model/ballot.ts';
-import type { Storage } from '../../../core/log/omnipaxos/model/storage-port.ts';
 import { decodeEntry } from '../../../core/node/replica/outcomes/decode-entry.ts';
-import type { Consensus } from '../../../core/node/replica/ports/consensus.ts';
-import type { StateMachine } from '../../../core/node/replica/ports/state-machine.ts';
-import type { Snapshots } from '../../../core/node/replica/snapshot/snapshots.ts';
-import type { BusyPeriods } from '../../../core/node/replica/time/busy-periods.ts';
-import type { RecordedOutcomes } from '../../../core/node/replica/outcomes/recorded-outcomes.ts';
+import type { MachineContext, MachinePort } from '../../../core/node/replica/feature-ports.ts';
 import { Rollbacks } from './rollbacks.ts';
-import type { UnfitLeader } from './unfit-leader.ts';
+import { UnfitLeader } from './unfit-leader.ts';
 
 const READ_BYTES = 16 * 1_024;
 /** The clock is read after this many entries, because reading it costs as much as a small command. */
@@ -57,19 +51,9 @@ const SLOW_SLICE_MS = 50;
 const SLOW_PERIOD_MS = 60_000;
 const BUSY_NOTICE_MS = 10_000;
 
-export interface OutcomeRecorderOptions {
-  readonly consensus: Consensus;
-  readonly storage: Pick<Storage<Uint8Array>, 'entries'>;
-  readonly stateMachine: StateMachine;
-  readonly outcomes: Pick<RecordedOutcomes, 'applicableIdx' | 'needsRecords'>;
-  readonly unfitLeader: Pick<UnfitLeader, 'holds'>;
-  readonly clock: Clock;
-  readonly busyPeriods: Pick<BusyPeriods, 'announce' | 'runLong'>;
-  readonly snapshots: Pick<Snapshots, 'isLoading' | 'points'> | undefined;
-}
-
-export class OutcomeRecorder {
-  readonly #options: OutcomeRecorderOptions;
+export class OutcomeRecorder implements MachinePort {
+  readonly #context: MachineContext;
+  readonly #unfitLeader: UnfitLeader;
   /** The ballot in which this node leads, and to which the following fields belong. */
   #ballot: Ballot | undefined;
   #dryRun: DryRun | undefined;
@@ -86,17 +70,16 @@ export class OutcomeRecorder {
   #announcesAll = false;
   #slowUntilMs = -Infinity;
 
-  constructor(options: OutcomeRecorderOptions) {
-    this.#options = options;
-    this.#rollbacks = new Rollbacks(options);
+  constructor(context: MachineContext) {
+    this.#context = context;
+    this.#unfitLeader = new UnfitLeader(context);
+    this.#rollbacks = new Rollbacks(context);
   }
 
-  /** Whether another turn would make progress. */
   get hasWork(): boolean {
     return !this.#isWaiting && this.#leads() && (this.#unsent.length > 0 || this.#isBehind());
   }
 
-  /** Called in every turn, after the writes were appended and before they are sent. */
   afterWrites(): void {
     this.#isWaiting = false;
     if (!this.#leads()) return;
@@ -106,7 +89,7 @@ export class OutcomeRecorder {
 
   /** Discards the dry run of an earlier ballot, whose entries may have been replaced. */
   #leads(): boolean {
-    const { consensus, stateMachine, outcomes, clock } = this.#options;
+    const { consensus, stateMachine, outcomes, clock } = this.#context;
     const leader = consensus.getCurrentLeader();
     const needsRecords = stateMachine.level >= OPERATOR_LEVEL || outcomes.needsRecords;
     if (leader?.isReady !== true || !needsRecords) {
@@ -123,14 +106,14 @@ export class OutcomeRecorder {
   #reset(ballot: Ballot | undefined): void {
     this.#ballot = ballot;
     this.#dryRun = undefined;
-    this.#rollbacks = new Rollbacks(this.#options);
+    this.#rollbacks = new Rollbacks(this.#context);
     this.#hasUnrecorded = false;
     this.#failures = [];
     this.#unsent = [];
   }
 
   #isBehind(): boolean {
-    const { consensus, stateMachine, outcomes, snapshots } = this.#options;
+    const { consensus, stateMachine, outcomes, snapshots } = this.#context;
     // Entries that need no record are applied, and may be compacted, without the dry run.
     if ((this.#dryRun?.stateMachine.appliedIdx ?? Infinity) < consensus.getCompactedIdx())
       this.#reset(this.#ballot);
@@ -143,7 +126,7 @@ export class OutcomeRecorder {
   }
 
   #advance(): void {
-    const { stateMachine, busyPeriods, clock } = this.#options;
+    const { stateMachine, busyPeriods, clock } = this.#context;
     const isLarge = stateMachine.contentBytes >= LARGE_STATE_BYTES;
     const copiesState = this.#dryRun === undefined || hasSlowStep(this.#dryRun);
     this.#announcesAll &&= clock.nowMs() < this.#slowUntilMs;
@@ -154,7 +137,7 @@ export class OutcomeRecorder {
   }
 
   #runSlice(isLarge: boolean): void {
-    const { stateMachine, snapshots, clock } = this.#options;
+    const { stateMachine, snapshots, clock } = this.#context;
     if (this.#dryRun === undefined) this.#loggedBytes = snapshots?.points.loggedBytes ?? 0;
     const dryRun = (this.#dryRun ??= stateMachine.dryRun());
     this.#takeSlowStep(dryRun);
@@ -174,14 +157,14 @@ export class OutcomeRecorder {
   #pass({ stateMachine, application }: DryRun, sizeBytes: number): void {
     const before = this.#loggedBytes;
     this.#loggedBytes += sizeBytes;
-    const isPoint = this.#options.snapshots?.points.isTakenBetween(before, this.#loggedBytes);
+    const isPoint = this.#context.snapshots?.points.isTakenBetween(before, this.#loggedBytes);
     if (isPoint === true && stateMachine.level >= LEVEL_9) application.checks?.requestState();
   }
 
   /** The rollback or the checksum of a large state ends the slice, because it must be announced. */
   #runEntries(dryRun: DryRun, endsAtMs: number, isLarge: boolean): void {
     const { stateMachine, application } = dryRun;
-    const { consensus, storage, clock } = this.#options;
+    const { consensus, storage, clock } = this.#context;
     const endIdx = consensus.getAcceptedIdx();
     while (stateMachine.appliedIdx < endIdx) {
       const entries = storage.entries(stateMachine.appliedIdx, endIdx, READ_BYTES, 'byReference');
@@ -216,7 +199,7 @@ export class OutcomeRecorder {
     if (effects === undefined)
       return this.#failures.length < MAX_RECORDED_FAILURES && checks?.fits(index) !== false;
     if (unfitness !== undefined && isOperationEntry(entry))
-      this.#isWaiting = this.#options.unfitLeader.holds(index, unfitness);
+      this.#isWaiting = this.#unfitLeader.holds(index, unfitness);
     return !this.#isWaiting && effects.length < MAX_RECORDED_RESULTS;
   }
 
@@ -234,7 +217,7 @@ export class OutcomeRecorder {
   }
 
   #send(): void {
-    const { consensus } = this.#options;
+    const { consensus } = this.#context;
     while (this.#unsent.length > 0) {
       const record = { kind: 'outcomes', ...this.#unsent[0]! } as const;
       const entry = encodeCommand(record);

@@ -22,7 +22,7 @@ import {
   type BatchOutcome,
   type AuditedUnit,
 } from '../engine/execution/batch-executor.ts';
-import type { OverdueKeys } from '../engine/execution/overdue-keys.ts';
+import type { OverdueKeys } from '../../../core/node/replica/requests/overdue-keys.ts';
 import { Recorder } from '../engine/execution/recorder.ts';
 import type { FreeSpace } from '../engine/execution/space-check.ts';
 import { ALL_RIGHTS, commonRights, type Rights } from '../engine/model/rights.ts';

@@ -4,12 +4,7 @@ import type { Capacity } from '../engine/execution/size-limits.ts';
 import { MAX_REDIS_UNIT_BYTES } from '../../../core/base/limits.ts';
 import type { Consensus } from '../../../core/node/replica/ports/consensus.ts';
 import type { MemoryGuard } from '../../../core/node/replica/requests/memory-guard.ts';
-
-/** The free disk space above the reserve for all writes, and above the lower one for deletes (D19). */
-export interface SpareDisk {
-  readonly sizeBytes: number;
-  readonly forDeletesBytes: number;
-}
+import type { SpareDisk } from '../../../core/log/storage/directory/disk-reserve.ts';
 
 export interface CapacitySources {
   readonly consensus: Pick<Consensus, 'getConfiguration'>;

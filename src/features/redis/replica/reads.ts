@@ -23,12 +23,12 @@ import {
 import type { BatchRunner, WaitingBatch } from './batch-runner.ts';
 import type { ChosenPasswords } from './chosen-passwords.ts';
 import type { BusyPeriods } from '../../../core/node/replica/time/busy-periods.ts';
-import type { Sweeper } from '../../../core/node/replica/requests/sweeper.ts';
+import type { OverdueReads } from '../../../core/node/replica/requests/overdue-reads.ts';
 
 export interface ReadsOptions {
   readonly stateMachine: StateMachine;
   readonly runner: BatchRunner;
-  readonly sweeper: Pick<Sweeper, 'attempt'>;
+  readonly overdueReads: Pick<OverdueReads, 'attempt'>;
   readonly passwords: Pick<ChosenPasswords, 'deferredCount' | 'hashCount'>;
   readonly busyPeriods: Pick<BusyPeriods, 'requestTimeMs'>;
   /** The first id of a part. Other nodes and earlier runs use distant ids. */
@@ -129,7 +129,7 @@ export class Reads {
   }
 
   #answerWaiting(): void {
-    const { runner, stateMachine, sweeper, passwords } = this.#options;
+    const { runner, stateMachine, overdueReads, passwords } = this.#options;
     assertRule(stateMachine.isReadable, 'G21', 'a Redis read sees an entry that is partly applied');
     const { executor } = runner.begin('read');
     const all = this.#takeWaiting();
@@ -149,7 +149,7 @@ export class Reads {
         continue;
       }
       const mark = runner.luaState.mark();
-      const outcome = sweeper.attempt(waiting, () =>
+      const outcome = overdueReads.attempt(waiting, () =>
         runner.run(executor, waiting, stateMachine.appliedIdx),
       );
       // Writes wait for a read that needs a long attempt, but not for one that needs a sweep or memory.

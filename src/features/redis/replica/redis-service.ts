@@ -1,4 +1,4 @@
-/** The parts of a replica that serve Redis gateways. */
+/** The replica's Redis port, which consists of the parts that serve Redis gateways. */
 
 import { bytesOfText, type ByteString } from '../../../core/base/codec/byte-string.ts';
 import { ChangeLog } from '../engine/execution/change-log.ts';
@@ -9,46 +9,50 @@ import { NO_EXPIRY } from '../../../core/store/kv/model/expiry.ts';
 import { REDIS_DATABASES } from '../../../core/store/kv/model/format-constants.ts';
 import type { Effect } from '../../../core/store/kv/redis/model/effect.ts';
 import type { StateObserver } from '../../../core/store/kv/state-observer.ts';
+import { undoFilesOf } from '../../../core/store/undo/undo-files.ts';
+import { DEFAULT_REDIS_WORK_LIMIT, REDIS_PART_BYTES } from '../../../core/base/limits.ts';
+import type { CommandReply, EffectsCommand } from '../../../core/store/kv/operations/command.ts';
+import type {
+  CommandListener,
+  RedisContext,
+  RedisPort,
+} from '../../../core/node/replica/feature-ports.ts';
+import type { Hold } from '../../../core/node/replica/requests/overdue-reads.ts';
 import { refuse, type Read, type Refusal } from '../../../core/node/replica/requests/request.ts';
-import { BatchRunner, type BatchRunnerOptions } from './batch-runner.ts';
-import { capacityOf, type CapacitySources } from './capacity.ts';
+import { BatchRunner } from './batch-runner.ts';
+import { capacityOf } from './capacity.ts';
 import { ChosenPasswords, type Scrypt } from './chosen-passwords.ts';
-import type { BusyPeriods } from '../../../core/node/replica/time/busy-periods.ts';
 import { EventFeed } from './event-feed.ts';
-import { Eviction, type EvictionOptions } from './eviction.ts';
+import { Eviction } from './eviction.ts';
+import { FlushRecorder } from './flush-recorder.ts';
 import { CAUSE_FLAGS, causeOf, type Cause } from './key-events.ts';
 import { Reads } from './reads.ts';
-import { Rounds, type RoundsOptions } from './rounds.ts';
+import { Rounds } from './rounds.ts';
 import { settingsView, type StoredSettings } from './settings.ts';
-import { SpaceLimits, type SpaceLimitsOptions } from './space-limits.ts';
-import { Sweeper, type SweeperOptions } from '../../../core/node/replica/requests/sweeper.ts';
+import { SpaceLimits } from './space-limits.ts';
+import { Sweeper } from './sweeper.ts';
 import { UPLOAD_GONE, Uploads } from './uploads.ts';
 
-export interface RedisServiceOptions
-  extends
-    Omit<RoundsOptions, 'runner' | 'uploads' | 'capacity' | 'space' | 'eviction'>,
-    Pick<EvictionOptions, 'pid' | 'waitingWrites'>,
-    Pick<CapacitySources, 'spareDisk'>,
-    Pick<SpaceLimitsOptions, 'memoryGuard' | 'freeLogBytes'>,
-    Pick<BatchRunnerOptions, 'authorizer' | 'wallMs' | 'workLimit' | 'logger'>,
-    Pick<BatchRunnerOptions, 'clock'>,
-    Pick<SweeperOptions, 'submitOwn' | 'isQuorumStalled'> {
-  readonly logClock: RoundsOptions['logClock'] & SweeperOptions['logClock'];
-  /** A number that is far from those of other nodes, and of this node's earlier runs. */
-  readonly firstId: number;
-  readonly busyPeriods: BusyPeriods;
-  readonly isReadable: () => boolean;
-  readonly scrypt: Scrypt | undefined;
+export interface RedisServiceOptions {
+  /** The work that one Redis command, script or EXEC may do. Default: `DEFAULT_REDIS_WORK_LIMIT`. */
+  readonly workLimit?: number | undefined;
+  /** Computes the hash of a chosen password in another thread. If omitted, none is accepted. */
+  readonly scrypt?: Scrypt | undefined;
+  /** Default: `REDIS_PART_BYTES`. The simulator uses less, because its commands are small. */
+  readonly partBytes?: number | undefined;
+  /** See `OverlapOptions.overlapMarginBytes`. The simulator uses less, because its quotas are small. */
+  readonly overlapMarginBytes?: number | undefined;
 }
 
-export class RedisService {
+export class RedisService implements RedisPort {
   readonly rounds: Rounds;
-  readonly reads: Reads;
   readonly events: EventFeed;
   readonly eviction: Eviction;
-  readonly sweeper: Sweeper;
-  readonly runner: Pick<BatchRunner, 'onEvent'>;
-  readonly #options: RedisServiceOptions;
+  readonly #context: RedisContext;
+  readonly #reads: Reads;
+  readonly #sweeper: Sweeper;
+  readonly #runner: BatchRunner;
+  readonly #flushes: FlushRecorder | undefined;
   readonly #uploads: Uploads;
   readonly #statistics: NodeStatistics;
   readonly #space: SpaceLimits;
@@ -58,49 +62,63 @@ export class RedisService {
   /** Undefined until this node first meets a Redis command, so that other stores pay nothing. */
   #changeLog: ChangeLog | undefined;
 
-  constructor(options: RedisServiceOptions) {
-    const { stateMachine, firstId } = options;
-    this.#options = options;
-    const capacity = (): Capacity => capacityOf(options);
-    const space = (this.#space = new SpaceLimits({ ...options, capacity }));
-    const seed = firstId % 2 ** 31;
+  constructor(context: RedisContext, options: RedisServiceOptions = {}) {
+    const { stateMachine, keptLog } = context;
+    const { workLimit = DEFAULT_REDIS_WORK_LIMIT, partBytes = REDIS_PART_BYTES } = options;
+    this.#context = context;
+    const capacity = (): Capacity => capacityOf(context);
     const settings = (this.#settings = settingsView(stateMachine.store));
-    const eviction = (this.eviction = new Eviction({ ...options, seed, settings }));
-    const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes, eviction));
-    const sweeper = (this.sweeper = new Sweeper(options));
     const passwords = new ChosenPasswords(options.scrypt);
-    const runner = new BatchRunner({
-      ...options,
-      passwords,
-      settings,
-      capacity,
+    const shared = { ...context, capacity, settings, passwords, seed: context.firstId % 2 ** 31 };
+    const space = (this.#space = new SpaceLimits(shared));
+    const eviction = (this.eviction = new Eviction(shared));
+    const uploads = (this.#uploads = new Uploads(() => capacity().memoryBytes, eviction));
+    this.#sweeper = new Sweeper(context);
+    const runner = (this.#runner = new BatchRunner({
+      ...shared,
+      workLimit,
       changeLog: () => this.#changes(),
-      overdueKeys: sweeper.found,
+      overdueKeys: context.overdueReads.found,
       noteUse: eviction.noteUse,
-      seed,
-    });
-    this.runner = runner;
+    }));
     this.#statistics = statisticsOf(runner);
-    this.rounds = new Rounds({ ...options, runner, space, eviction, uploads, capacity });
-    this.reads = new Reads({ ...options, runner, sweeper, passwords });
+    const { overlapMarginBytes } = options;
+    this.rounds = new Rounds({
+      ...shared,
+      runner,
+      space,
+      eviction,
+      uploads,
+      partBytes,
+      overlapMarginBytes,
+    });
+    this.#reads = new Reads({ ...shared, runner });
     this.events = new EventFeed({
       stateMachine,
       maxLargeBytes: () => capacity().memoryBytes,
       prefixesOf: (serial) => runner.rightsOf(serial, 0)?.prefixes,
     });
+    this.#flushes =
+      keptLog && new FlushRecorder(undoFilesOf(keptLog), stateMachine, context.wallMs);
   }
 
-  /** Whether something waits for a deadline or a tick. */
   get isWaiting(): boolean {
-    return this.rounds.isWaiting || this.reads.isWaiting;
+    return this.rounds.isWaiting || this.#reads.isWaiting;
   }
 
-  /** Whether the next turn would make progress. */
   get hasWork(): boolean {
-    return this.rounds.isDue || (this.reads.hasWork && this.#options.isReadable());
+    return this.rounds.isDue || (this.#reads.hasWork && this.#context.isReadable());
   }
 
-  /** Returns the observer that turns changes of the state into Redis events. */
+  get flushTimes(): ReadonlyMap<number, number> {
+    return this.#flushes?.openFlushes() ?? new Map();
+  }
+
+  watchCommands(listener: CommandListener | undefined): void {
+    this.#runner.onEvent = listener;
+  }
+
+  /** Returns the observer that turns changes of the state into Redis events, and records flushes. */
   observer(): Omit<StateObserver, 'onTicket'> {
     return {
       onPut: (index, key, _value, isNew = false, setsTtl = false) => {
@@ -111,60 +129,71 @@ export class RedisService {
           this.#onNative(index, bytesOfText(key), isExpired ? 'expired' : 'del');
       },
       onTouch: (key, oldExpiry, expiry) => {
-        const index = this.#options.stateMachine.appliedIdx;
+        const index = this.#context.stateMachine.appliedIdx;
         if (!this.#wantsNative(index) || (expiry === NO_EXPIRY && oldExpiry === NO_EXPIRY)) return;
         this.#onNative(index, bytesOfText(key), expiry === NO_EXPIRY ? 'persist' : 'expire');
       },
       onRedisEntry: (index) => (this.#commandIdx = index),
-      onEffect: (index, effect) => this.#onEffect(index, effect),
+      onEffect: (index, effect) => {
+        this.#onEffect(index, effect);
+        this.#flushes?.onEffect(effect);
+      },
+      onClearing: (db, keyCount, sizeBytes) => this.#flushes?.onClearing(db, keyCount, sizeBytes),
       onFieldsExpired: (db, count) => {
         if (db < REDIS_DATABASES) this.#statistics.expiredFieldCount += count;
       },
       onLoaded: (appliedIdx) => {
+        this.#flushes?.onLoaded(appliedIdx);
         this.#changeLog &&= new ChangeLog(appliedIdx);
         this.events.restartAt(appliedIdx);
       },
     };
   }
 
-  /** Takes a request that the reader has confirmed. */
   read(read: Read): void {
     const { body, serial } = read;
     if (body.kind === 'redisUpload') this.#uploads.submit(read, body);
     else if (body.kind === 'redisRead') {
       const batch = this.#uploads.resolve(body.batch, serial);
       if (batch === undefined) refuse(read, UPLOAD_GONE);
-      else this.reads.submit(batch === body.batch ? read : { ...read, body: { ...body, batch } });
-    } else this.reads.submit(read);
+      else this.#reads.submit(batch === body.batch ? read : { ...read, body: { ...body, batch } });
+    } else this.#reads.submit(read);
   }
 
-  /** Called in every turn, after entries were applied. `snapshotIdx` is that of the newest snapshot. */
+  sweep(hold: Hold): void {
+    this.#sweeper.add(hold);
+  }
+
+  onApplied(command: EffectsCommand, reply: CommandReply): void {
+    this.#flushes?.onApplied();
+    this.rounds.onApplied(command, reply);
+  }
+
   answer(nowMs: number, snapshotIdx: number): void {
-    if (this.#options.isReadable()) {
-      this.reads.answer();
-      this.sweeper.sweep();
+    if (this.#context.isReadable()) {
+      this.#reads.answer();
+      this.#sweeper.sweep();
       this.events.answer(nowMs, snapshotIdx);
     }
   }
 
   expire(nowMs: number): void {
     this.rounds.expire(nowMs);
-    this.reads.expire(nowMs);
+    this.#reads.expire(nowMs);
     this.events.expire(nowMs);
     this.#uploads.expire();
   }
 
-  /** Rejects everything that has not been appended. */
   refuseWaiting(refusal: Refusal): void {
     this.rounds.refuseWaiting(refusal);
-    this.reads.refuseAll(refusal);
+    this.#reads.refuseAll(refusal);
     // A gateway gets a current cursor first, so that it misses nothing after a restart.
-    if (this.#options.isReadable()) this.events.answer(Infinity, 0);
+    if (this.#context.isReadable()) this.events.answer(Infinity, 0);
     this.events.rejectAll(refusal);
   }
 
   #changes(): ChangeLog {
-    return (this.#changeLog ??= new ChangeLog(this.#options.stateMachine.appliedIdx));
+    return (this.#changeLog ??= new ChangeLog(this.#context.stateMachine.appliedIdx));
   }
 
   /**

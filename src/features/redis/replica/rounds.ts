@@ -34,6 +34,7 @@ import {
 } from '../../../core/base/limits.ts';
 import { ballotsEqual, type Ballot } from '../../../core/log/omnipaxos/model/ballot.ts';
 import type { DiskRoom } from '../../../core/log/storage/directory/disk-reserve.ts';
+import type { RedisRounds } from '../../../core/node/replica/feature-ports.ts';
 import type { Consensus } from '../../../core/node/replica/ports/consensus.ts';
 import type { StateMachine } from '../../../core/node/replica/ports/state-machine.ts';
 import type { FeatureLevels } from '../../../core/node/replica/requests/feature-levels.ts';
@@ -124,18 +125,13 @@ const NEEDS_SESSION: Refusal = {
   message: 'Redis commands must be sent in a session',
   leader: 0,
 };
-const NOT_THE_STORE: Refusal = {
-  code: 'OMNIKV_WRONG_MACHINE',
-  message: 'this cluster runs a machine, not the key-value store',
-  leader: 0,
-};
 const TOO_MANY_WAITING: Refusal = {
   code: 'OMNIKV_OVERLOADED',
   message: 'too many Redis commands are waiting to be executed',
   leader: 0,
 };
 
-export class Rounds {
+export class Rounds implements RedisRounds {
   readonly #options: RoundsOptions;
   readonly #overlap: Overlap;
   #waiting: Batch[] = [];
@@ -361,8 +357,7 @@ export class Rounds {
   }
 
   #admission(): 'admitted' | 'wait' | Refusal {
-    const { consensus, stateMachine, levels, diskRoom } = this.#options;
-    if (stateMachine.machineName !== undefined) return NOT_THE_STORE;
+    const { consensus, levels, diskRoom } = this.#options;
     if (diskRoom() === 'none') return DISK_FULL;
     if (consensus.refusal(0) === 'OMNIKV_NO_QUORUM') {
       // If a neighbour hears another leader, the client can have its request relayed (X7).

@@ -52,6 +52,11 @@ import { seededRandom, type Prng } from '../base/prng.ts';
 import { newStore, type NewStateMachine } from '../base/workload.ts';
 import { FIRST_WALL_MS, HostClocks } from './host-clocks.ts';
 import { keepForUndo } from '../../../core/store/undo/undo-files.ts';
+import { OutcomeRecorder } from '../../../features/machine/replica/outcome-recorder.ts';
+import {
+  RedisService,
+  type RedisServiceOptions,
+} from '../../../features/redis/replica/redis-service.ts';
 
 const DATA_PATH = '/data';
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
@@ -373,6 +378,8 @@ export class SimulatedNode implements ObservedNode {
       storage,
       stateMachine,
       ports: { clock: life, scheduler: life, logger },
+      redis: (context) => new RedisService(context, redisOptionsOf(plan)),
+      machine: (context) => new OutcomeRecorder(context),
       diskRoom: () => opened.diskRoom(),
       keptLog: opened.keptLog,
       tickMs: cluster.tickMs,
@@ -515,20 +522,26 @@ export class SimulatedNode implements ObservedNode {
 
 /** The settings of a replica that depend on the features that the run's clients use. */
 function optionsForClients(plan: RunPlan, node: SimulatedNode): Partial<ReplicaOptions> {
-  const { coordination, redis, parts, gateways } = plan;
+  const { coordination, parts, gateways } = plan;
   const cache = gateways?.cache;
   return {
     ...(coordination && { historySizes: coordination.historySizes }),
-    ...parts,
-    ...((redis?.hasFullCaches === true || gateways) && { redisOverlapMarginBytes: 256 }),
+    ...(parts && { redisSliceEffects: parts.redisSliceEffects }),
     ...(cache?.limit === 'memory' && {
       memoryBudget: () => ({
         heapBytes: Infinity,
         totalBytes: node.hasAmpleMemory ? Infinity : cache.limitBytes,
       }),
     }),
+  };
+}
+
+function redisOptionsOf({ redis, parts, gateways }: RunPlan): RedisServiceOptions {
+  return {
+    partBytes: parts?.redisPartBytes,
+    ...((redis?.hasFullCaches === true || gateways) && { overlapMarginBytes: 256 }),
     // A small limit keeps a clock hold shorter than the time that liveness.ts allows (G13).
-    ...(redis && { redisWorkLimit: REDIS_TRIAL_WORK }),
+    ...(redis && { workLimit: REDIS_TRIAL_WORK }),
   };
 }
 

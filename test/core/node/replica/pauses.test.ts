@@ -21,7 +21,7 @@ it('a SWAPDB that cannot fit one write is rejected before it reads a key, and ad
 });
 
 it('a SWAPDB that runs out of work gets the same advice, and changes nothing', () => {
-  const world = new CacheWorld({ redisWorkLimit: 1_500_000 }, 1);
+  const world = new CacheWorld({ workLimit: 1_500_000 }, 1);
   world.run(
     0,
     `MSET ${range(8_000)

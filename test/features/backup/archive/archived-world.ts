@@ -35,7 +35,7 @@ export class StampedWorld {
   readonly world: RedisWorld;
 
   constructor(distances?: RedisWorld['distances']) {
-    const options = { wallMs: () => this.wallMs, redisPartBytes: 1_024 };
+    const options = { wallMs: () => this.wallMs, partBytes: 1_024 };
     this.world = new RedisWorld(options, 3, distances);
   }
 

@@ -9,7 +9,7 @@ import { unitOf } from '../engine/local-redis.ts';
 import { increment, type ReplicaNode } from '../../../support/replica-world.ts';
 import { batchOf, RedisWorld, repliesOf } from './redis-world.ts';
 
-const SMALL = { redisPartBytes: 64, redisSliceEffects: 2 };
+const SMALL = { partBytes: 64, redisSliceEffects: 2 };
 const JOBS = Array.from({ length: 40 }, (_, at) => `job-${at}`);
 /** This takes about ten parts. It changes a native key first and last. */
 const LARGE = unitOf([

@@ -54,7 +54,7 @@ describe('the budget of a command (G13)', () => {
   });
 
   it('is a hard limit if work_limit is below the default', () => {
-    const world = new CostlyWorld({ redisWorkLimit: LIMIT / 10 });
+    const world = new CostlyWorld({ workLimit: LIMIT / 10 });
     expect(replyOf(world, BACKLOG)).toContain('work_limit');
   });
 

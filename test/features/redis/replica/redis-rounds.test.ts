@@ -227,7 +227,7 @@ describe('a long command (G13)', () => {
   });
 
   it('is discarded whole beyond the work limit, and the error names the setting', () => {
-    const world = new RedisWorld({ redisWorkLimit: REDIS_TRIAL_WORK });
+    const world = new RedisWorld({ workLimit: REDIS_TRIAL_WORK });
     expect(repliesOf(world.write(long))[0]).toContain('work_limit');
     expect(repliesOf(world.read(['EXISTS n']))).toEqual([':0']);
   });

@@ -103,7 +103,7 @@ describe('a call counts once', () => {
 });
 
 it('a large write that is given up resets only the variables that it has changed', () => {
-  const shop = new Shop({ redisPartBytes: 64 });
+  const shop = new Shop({ partBytes: 64 });
   const other = `#!lua name=other
     local n = 0
     redis.register_function('other', function() n = n + 1 return n end)`;

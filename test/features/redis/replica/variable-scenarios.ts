@@ -148,7 +148,7 @@ export function countsARestartedCallOnce(): void {
 }
 
 export function hidesACallUntilItsLastPart(): void {
-  const shop = new Shop({ redisPartBytes: 64 });
+  const shop = new Shop({ partBytes: 64 });
   const { stateMachine } = shop.leader;
   const reads: (() => string)[] = [];
   // The log takes one part in each step, so that the leader applies it before the next.

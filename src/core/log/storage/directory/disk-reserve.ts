@@ -23,6 +23,12 @@ const MARGIN_SHARE = 1 / 32;
 
 export type DiskRoom = 'enough' | 'forDeletes' | 'none';
 
+/** The free disk space above the reserve for all writes, and above the lower one for deletes (D19). */
+export interface SpareDisk {
+  readonly sizeBytes: number;
+  readonly forDeletesBytes: number;
+}
+
 export interface DiskReserveOptions {
   readonly fileSystem: FileSystem;
   /** If present, only the first query blocks, and `room` returns the last result during the others. */
@@ -85,7 +91,7 @@ export class DiskReserve {
   }
 
   /** The free space above each of the two reserves, or undefined if no query has succeeded. */
-  get spare(): { readonly sizeBytes: number; readonly forDeletesBytes: number } | undefined {
+  get spare(): SpareDisk | undefined {
     const freeBytes = this.#freeBytes;
     if (freeBytes === undefined) return undefined;
     const logBytes = LOG_RESERVE_SEGMENTS * this.#options.segmentBytes;

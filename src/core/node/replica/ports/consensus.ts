@@ -48,3 +48,5 @@ export type Consensus = Pick<
   | 'routesToLeader'
   | 'status'
 >;
+
+export type DecidedLog = Pick<Consensus, 'getCompactedIdx' | 'getDecidedIdx' | 'readDecided'>;

@@ -42,7 +42,7 @@ export interface LogReadsOptions {
   readonly keptLog: KeptLog | undefined;
   readonly diskRoom: () => DiskRoom;
   readonly wallMs: () => number;
-  /** See `PartsOwner.input`. */
+  /** See `ReplicaContext.input`. */
   readonly input: (handle: () => void) => void;
 }
 

@@ -22,15 +22,14 @@ import {
 import type { ReadOutcome } from '../../../log/omnipaxos/omnipaxos.ts';
 import type { Clock } from '../../../base/platform/ports/index.ts';
 import { isForLeader, type AnswerTo, type RequestOf } from '../../../store/wire/requests.ts';
-import type { OverdueKeys } from '../../../../features/redis/engine/execution/overdue-keys.ts';
 import type { Consensus } from '../ports/consensus.ts';
 import type { Disposition } from './leadership.ts';
 import { DEADLINE_PASSED, keyBytesOf, refuse, type Read, type Refusal } from './request.ts';
 import type { StateMachine } from '../ports/state-machine.ts';
 import { listLocks, readMany, readOne } from './key-reads.ts';
-import { findOverdue } from './overdue-search.ts';
+import { findOverdue, type OverdueKeys } from './overdue-keys.ts';
+import type { OverdueReads } from './overdue-reads.ts';
 import { leadershipOf, servedBallotOf } from './read-ballots.ts';
-import type { Sweeper } from './sweeper.ts';
 import type { LogClock } from '../time/log-clock.ts';
 import type { ArchiveRequest } from './log-reads.ts';
 
@@ -39,7 +38,7 @@ export interface ReaderOptions {
   readonly stateMachine: StateMachine;
   readonly clock: Clock;
   readonly logClock: Pick<LogClock, 'timeLeftMs' | 'showTime'>;
-  readonly sweeper: Pick<Sweeper, 'holdBack'>;
+  readonly overdueReads: Pick<OverdueReads, 'holdBack'>;
   /** Returns true while a snapshot is loading, and the state must not be read. */
   readonly isLoading: () => boolean;
   /** Answers the request once a snapshot includes at least the current state. */
@@ -293,8 +292,8 @@ export class Reader {
 
   /** A local read may be stale, so only a linearizable one looks for overdue keys (Q6, V9). */
   #replyUnlessOverdue(read: Read): void {
-    const { sweeper } = this.#options;
-    const heldBack = isForLeader(read.body) ? sweeper.holdBack(read, this.#search) : undefined;
+    const { overdueReads } = this.#options;
+    const heldBack = isForLeader(read.body) ? overdueReads.holdBack(read, this.#search) : undefined;
     if (heldBack === undefined) this.#reply(read);
     else if (heldBack.kind === 'refused') this.#refuse(read, heldBack.refusal);
     else this.#overdue.push(read);

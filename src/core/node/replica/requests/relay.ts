@@ -47,7 +47,7 @@ export interface RelayOptions {
   readonly isOccupied: (pid: number) => boolean;
   readonly send: (to: number, message: RelayMessage) => void;
   /** Executes a request here, like one of this node's own clients. */
-  readonly serve: (sink: ReplySink, request: ReplicaRequest) => void;
+  readonly submit: (sink: ReplySink, request: ReplicaRequest) => void;
 }
 
 const NO_WAY: Refusal = {
@@ -127,7 +127,7 @@ export class Relay {
     };
     const routes = this.#options.consensus.routesToLeader();
     if (hopsLeft === 0 || routes === undefined) {
-      this.#options.serve(sink, { ...request, isRelayable: false });
+      this.#options.submit(sink, { ...request, isRelayable: false });
       return;
     }
     // Limit the wait, because after that time the sender has given up or sent another copy.

@@ -11,12 +11,12 @@ import type { ByteString } from '../../../../core/base/codec/byte-string.ts';
 import { isVolatile, type SpaceUse } from '../../../../core/store/kv/model/eviction.ts';
 import { isDue, NO_EXPIRY } from '../../../../core/store/kv/model/expiry.ts';
 import type { Policies } from '../../../../core/store/kv/redis/eviction.ts';
-import { countOf } from '../execution/overdue-keys.ts';
 import type { RedisOverlay } from '../execution/redis-overlay.ts';
 import type { Evictor } from '../execution/space-check.ts';
 import type { UnitContext } from '../execution/unit-context.ts';
 import type { Recency } from './recency.ts';
 import { sourcesOf, Victims, type Source, type Victim } from './victims.ts';
+import { countOf } from '../../../../core/node/replica/requests/overdue-keys.ts';
 
 /** How far the applied state may grow. A number is negative if the state exceeds that limit. */
 export type Headroom = SpaceUse;

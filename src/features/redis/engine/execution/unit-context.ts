@@ -38,7 +38,7 @@ import { bytesIn, chargeForCopy } from '../commands/common/costs.ts';
 import type { Draft } from './draft.ts';
 import { assertEffect } from './effect-rules.ts';
 import { emitExchange } from './exchange.ts';
-import type { OverdueKeys } from './overdue-keys.ts';
+import type { OverdueKeys } from '../../../../core/node/replica/requests/overdue-keys.ts';
 import type { RedisOverlay, State } from './redis-overlay.ts';
 import type { Recorder } from './recorder.ts';
 import type { ScriptReads } from './script-reads.ts';
@@ -447,9 +447,15 @@ export class UnitContext implements Context, ViewOwner {
   removeOverdue(db: number, key: ByteString, expiry: Expiry): boolean {
     const { mode, overdueKeys } = this.#scope;
     assertRule(isDue(expiry, this.logMs), 'V5', 'a key is removed before its deadline');
-    if (mode === 'round') this.emit({ kind: 'drop', db, key, isExpired: true });
-    else if (overdueKeys?.isFull === true) throw new Postponed('overdue');
-    return mode === 'round' || overdueKeys?.add(db, key, expiry) === true;
+    if (mode === 'round') {
+      this.emit({ kind: 'drop', db, key, isExpired: true });
+      return true;
+    }
+    if (overdueKeys?.isFull === true) throw new Postponed('overdue');
+    if (overdueKeys?.add(db, key, expiry) !== true) return false;
+    const { obstacle } = overdueKeys;
+    if (obstacle !== undefined) throw new DiscardError(`MISCONF ${obstacle}`);
+    return true;
   }
 
   endOverdueFields(db: Database, key: ByteString, expiry: Expiry, oldSize: number): void {

@@ -4,37 +4,28 @@
  * If the disks cannot store the removal, the read fails at once (V21).
  *
  * The next clock entry usually removes the keys. But one entry removes only a few (V5), and none is
- * appended during the grace of a lock (V15). In both cases the sweeper deletes the keys of the waiting
- * reads itself. For this it acts as a client of its own node: it sends commands in a session, and a
- * round executes them. That needs no right of the reader.
+ * appended during the grace of a lock (V15). In both cases the Redis port deletes the keys of the waiting
+ * reads. Without that port, the reads wait for later clock entries.
  */
 
 import type { DiskRoom } from '../../../log/storage/directory/disk-reserve.ts';
-import { encodeBatch, ownUnit, type Unit } from '../../../../features/redis/engine/batch/batch.ts';
-import { HIDDEN } from '../../../../features/redis/engine/batch/hidden-commands.ts';
-import {
-  countOf,
-  OverdueKeys,
-  type DatabaseKey,
-} from '../../../../features/redis/engine/execution/overdue-keys.ts';
-import { RedisOverlay } from '../../../../features/redis/engine/execution/redis-overlay.ts';
-import { isDue, type Expiry } from '../../../store/kv/model/expiry.ts';
-import { NONCE_BYTES } from '../../../store/kv/model/nonce.ts';
-import type { ClientCommand, ServerReplyBody } from '../../../store/wire/client-messages.ts';
+import { isDue, NO_EXPIRY, type Expiry } from '../../../store/kv/model/expiry.ts';
+import { fieldExpiriesOf } from '../../../store/kv/redis/model/values.ts';
+import { nativeKeyOf } from '../../../store/kv/redis/native-keys.ts';
 import type { StateMachine } from '../ports/state-machine.ts';
 import type { LogClock } from '../time/log-clock.ts';
-import type { Refusal, ReplySink } from './request.ts';
+import { OverdueKeys, type DatabaseKey } from './overdue-keys.ts';
+import type { Refusal } from './request.ts';
+import type { SlowDisks } from './slow-disks.ts';
 
-export interface SweeperOptions {
+export interface OverdueReadsOptions {
   readonly stateMachine: StateMachine;
   readonly logClock: Pick<LogClock, 'nowMs' | 'hasOverdue' | 'isWithholding'>;
   readonly diskRoom: () => DiskRoom;
   /** A follower with a full disk drops entries, and the leader sees only that none is decided. */
-  readonly isQuorumStalled: () => boolean;
-  /** Submits a write to this node, with all rights. */
-  readonly submitOwn: (sink: ReplySink, command: ClientCommand) => void;
-  /** A number that is far from those of other nodes, and of this node's earlier runs. */
-  readonly firstId: number;
+  readonly slowDisks: Pick<SlowDisks, 'isQuorumStalled'>;
+  /** Called in every turn for each hold whose keys no clock entry is about to remove. */
+  readonly sweep: (hold: Hold) => void;
 }
 
 export type HeldBack =
@@ -43,18 +34,15 @@ export type HeldBack =
   | { readonly kind: 'refused'; readonly refusal: Refusal };
 
 /** What a read waits for. */
-interface Hold {
+export interface Hold {
   /** The leader's clock at the read's first attempt. */
   readonly cutoffMs: number;
   /** The keys that may still be overdue. */
   readonly keys: DatabaseKey[];
+  /** Set by a sweep that was rejected. */
   refusal?: Refusal;
 }
 
-/** About as many keys as one round deletes. */
-const MAX_SWEPT_KEYS = 4_096;
-/** A command on this many of the largest values still needs only a trial's work. */
-const KEYS_PER_COMMAND = 16;
 const OVERDUE: HeldBack = { kind: 'overdue' };
 const NO_SPACE: Refusal = {
   code: 'OMNIKV_DISK_FULL',
@@ -73,18 +61,13 @@ const CLOCK_STOPPED: Refusal = {
   leader: 0,
 };
 
-export class Sweeper {
+export class OverdueReads {
   /** The executors of reads report to this. */
   readonly found = new OverdueKeys();
-  readonly #options: SweeperOptions;
+  readonly #options: OverdueReadsOptions;
   readonly #holds = new WeakMap<object, Hold>();
-  /** The holds of this turn whose keys no clock entry is about to remove. */
-  #toSweep: Hold[] = [];
-  #session: { readonly id: number; sequence: number } | undefined;
-  #sessionCount = 0;
-  #isSending = false;
 
-  constructor(options: SweeperOptions) {
+  constructor(options: OverdueReadsOptions) {
     this.#options = options;
   }
 
@@ -94,7 +77,7 @@ export class Sweeper {
     const heldBack = this.#check(hold);
     if (heldBack !== undefined) return heldBack;
     const obstacle = this.#obstacle();
-    this.found.begin(hold?.cutoffMs ?? Infinity, obstacle && `MISCONF ${obstacle.message}`);
+    this.found.begin(hold?.cutoffMs ?? Infinity, obstacle?.message);
     const outcome = run();
     if (this.found.keys.length === 0) return outcome;
     return this.#hold(read, hold?.cutoffMs ?? this.#options.logClock.nowMs());
@@ -121,21 +104,10 @@ export class Sweeper {
     return refusal === undefined ? this.#hold(read, cutoffMs) : { kind: 'refused', refusal };
   }
 
-  /** Ends a turn, and deletes the keys that its reads wait for. */
-  sweep(): void {
-    if (this.#toSweep.length === 0) return;
-    const holds = this.#toSweep;
-    this.#toSweep = [];
-    if (this.#isSending) return;
-    this.#isSending = true;
-    const sink: ReplySink = { reply: (_, body) => this.#onReply(body, holds) };
-    this.#options.submitOwn(sink, this.#commandFor(holds));
-  }
-
   /** Returns why no key can be removed now, or undefined if keys can. */
   #obstacle(): Refusal | undefined {
     if (this.#options.diskRoom() === 'none') return NO_SPACE;
-    return this.#options.isQuorumStalled() ? NO_SPACE_IN_QUORUM : undefined;
+    return this.#options.slowDisks.isQuorumStalled ? NO_SPACE_IN_QUORUM : undefined;
   }
 
   #hold(read: object, cutoffMs: number): HeldBack {
@@ -155,62 +127,29 @@ export class Sweeper {
     return hold.refusal === undefined ? OVERDUE : { kind: 'refused', refusal: hold.refusal };
   }
 
-  /** Forgets the last keys as far as they are gone, and notes the hold if it needs a sweep. */
+  /** Forgets the last keys as far as they are gone, and asks for a sweep if the hold needs one. */
   #isWaiting(hold: Hold): boolean {
     const { stateMachine, logClock } = this.#options;
-    const overlay = new RedisOverlay(stateMachine.store);
     for (let last = hold.keys.at(-1); last !== undefined; last = hold.keys.at(-1)) {
-      const expiry: Expiry = overlay.nextDeadlineOf(last.db, last.key);
+      const expiry = nextDeadlineOf(stateMachine, last);
       if (isDue(expiry, hold.cutoffMs)) {
         const isPassedOver = isDue(expiry, stateMachine.nowMs);
-        if (isPassedOver || logClock.isWithholding) this.#toSweep.push(hold);
+        if (isPassedOver || logClock.isWithholding) this.#options.sweep(hold);
         return true;
       }
       hold.keys.pop();
     }
     return false;
   }
-
-  #commandFor(holds: readonly Hold[]): ClientCommand {
-    if (this.#session === undefined) {
-      const nonce = new Uint8Array(NONCE_BYTES);
-      const view = new DataView(nonce.buffer);
-      view.setFloat64(0, this.#options.firstId);
-      view.setFloat64(8, -1 - this.#sessionCount);
-      return { kind: 'register', nonce };
-    }
-    const { id: sessionId, sequence } = this.#session;
-    const operation = { kind: 'redis', batch: encodeBatch(unitsOf(holds)) } as const;
-    return { kind: 'request', sessionId, sequence, operation };
-  }
-
-  /** After an unknown outcome, the next sweep repeats the nonce or the sequence number. */
-  #onReply(body: ServerReplyBody, holds: readonly Hold[]): void {
-    this.#isSending = false;
-    if (body.kind === 'refused') for (const hold of holds) hold.refusal = body;
-    if (body.kind !== 'executed') return;
-    const { reply } = body;
-    if (reply.kind === 'registered') this.#session = { id: reply.sessionId, sequence: 1 };
-    else if (reply.kind === 'executed') this.#session!.sequence += 1;
-    else {
-      this.#session = undefined;
-      this.#sessionCount += 1;
-    }
-  }
 }
 
-/** The reads with the fewest keys come first, so that a scan does not delay a lookup. */
-function unitsOf(holds: readonly Hold[]): Unit[] {
-  const commands: string[][] = [];
-  let count = 0;
-  for (const { keys } of holds.toSorted((a, b) => a.keys.length - b.keys.length)) {
-    for (let at = keys.length - 1; at >= 0 && count < MAX_SWEPT_KEYS; at--) {
-      const { db, key } = keys[at]!;
-      if ((commands.at(-1)?.length ?? Infinity) > 2 * KEYS_PER_COMMAND)
-        commands.push([HIDDEN.sweep.name]);
-      commands.at(-1)!.push(String(db), key);
-      count += countOf(key);
-    }
+/** The expiry of a key, unless a field of its hash has an earlier deadline. */
+function nextDeadlineOf({ store }: StateMachine, { db, key }: DatabaseKey): Expiry {
+  const entry = store.redis.database(db).get(key);
+  if (entry === undefined) {
+    const nativeKey = nativeKeyOf(db, key);
+    return nativeKey === undefined ? NO_EXPIRY : store.expiryOf(nativeKey);
   }
-  return commands.map((args) => ownUnit([args]));
+  const ofField = fieldExpiriesOf(entry.value)?.nextDeadline;
+  return ofField && !isDue(entry.expiry, ofField) ? ofField : entry.expiry;
 }
