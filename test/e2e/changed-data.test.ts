@@ -13,7 +13,7 @@ import {
 import { basename } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import { GUARD_FILE } from '../../src/core/base/platform/ports/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

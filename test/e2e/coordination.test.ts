@@ -4,7 +4,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/api/index.ts';
+import { connect, type Kv } from '../../src/client.ts';
 import { follow, track } from '../core/api/virtual-cluster.ts';
 import { readRoot, ROOT } from '../style/sources.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';

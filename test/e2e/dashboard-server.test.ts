@@ -6,7 +6,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import type { KeyListing } from '../../src/lab/dashboard/key-listing.ts';
 import type { ActionRecord, Scene, ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';

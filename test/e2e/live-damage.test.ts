@@ -16,7 +16,7 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import { Prng } from '../../src/lab/simulator/base/prng.ts';
 import { DamagedHosts, HOSTS } from '../support/damaged-hosts.ts';
 import { sweep } from '../support/sweep.ts';

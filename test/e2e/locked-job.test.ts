@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/api/index.ts';
+import { connect, type Kv } from '../../src/client.ts';
 import { sendSignal } from '../../src/cli/job/job-processes.ts';
 import { machine } from '../../src/core/base/platform/machine.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';

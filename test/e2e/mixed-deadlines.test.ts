@@ -5,7 +5,7 @@
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { connect, type Kv } from '../../src/core/api/index.ts';
+import { connect, type Kv } from '../../src/client.ts';
 import { PATIENT } from '../support/patient-timeout.ts';
 import { releasedCommand, SUPPORTED_COMMIT } from '../support/released-build.ts';
 import { TempCluster } from '../support/temp-cluster.ts';

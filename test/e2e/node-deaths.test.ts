@@ -13,7 +13,7 @@ import {
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
 import { MAX_NODE_LOG_BYTES } from '../../src/core/base/limits.ts';
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import { PATIENT, PATIENT_MS } from '../support/patient-timeout.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';

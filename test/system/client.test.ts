@@ -5,7 +5,7 @@
 import { mkdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import { Examples } from '../support/examples.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { connect } from '../../src/core/api/index.ts';
+import { connect } from '../../src/client.ts';
 import { readProcessStat } from '../../src/core/base/platform/linux/processes.ts';
 import { DamagedHosts, HOSTS } from '../support/damaged-hosts.ts';
 import type { RunProcess } from '../support/run-process.ts';

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { nameOf } from '../../core/client/kv/call-check.ts';
-import type { Kv } from '../../core/api/index.ts';
+import type { Kv } from '../../client.ts';
 import { KvHandle } from '../../core/client/kv/kv-handle.ts';
 import { startRecording } from '../checker/recording.ts';
 import type { Client } from '../../core/client/index.ts';

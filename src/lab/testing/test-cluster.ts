@@ -3,7 +3,7 @@
  * program's compiler need not read it.
  */
 
-import type { Kv } from '../../core/api/index.ts';
+import type { Kv } from '../../client.ts';
 
 /** How long a fault lasts. */
 export interface FaultOptions {

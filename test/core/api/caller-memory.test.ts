@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, OmnikvError, StandardSchema } from '../../../src/core/api/index.ts';
+import type { Kv, OmnikvError, StandardSchema } from '../../../src/client.ts';
 import { KvHandle } from '../../../src/core/client/kv/kv-handle.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
 

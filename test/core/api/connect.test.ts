@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { connect, type ConnectOptions } from '../../../src/core/api/index.ts';
+import { connect, type ConnectOptions } from '../../../src/client.ts';
 import { initCluster } from '../../../src/core/cluster/index.ts';
 import * as library from '../../../src/index.ts';
 

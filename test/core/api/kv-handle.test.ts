@@ -4,8 +4,8 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { ConditionFailedError, UnknownOutcomeError } from '../../../src/core/api/index.ts';
-import type { Kv } from '../../../src/core/api/index.ts';
+import { ConditionFailedError, UnknownOutcomeError } from '../../../src/client.ts';
+import type { Kv } from '../../../src/client.ts';
 import { KvHandle } from '../../../src/core/client/kv/kv-handle.ts';
 import { FakeCluster, inTurn } from '../client/fake-cluster.ts';
 

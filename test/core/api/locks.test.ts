@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, Lock } from '../../../src/core/api/index.ts';
+import type { Kv, Lock } from '../../../src/client.ts';
 import { kindOf, track, VirtualCluster, Wire } from './virtual-cluster.ts';
 
 const SHORT = { ttlMs: 1_000 };

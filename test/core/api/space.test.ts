@@ -3,7 +3,7 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { z } from 'zod';
 
-import type { Kv, Space, StandardSchema } from '../../../src/core/api/index.ts';
+import type { Kv, Space, StandardSchema } from '../../../src/client.ts';
 import { KvHandle } from '../../../src/core/client/kv/kv-handle.ts';
 import { FakeCluster } from '../client/fake-cluster.ts';
 

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { ConditionFailedError, type Kv } from '../../../src/core/api/index.ts';
+import { ConditionFailedError, type Kv } from '../../../src/client.ts';
 import { VirtualCluster, Wire } from './virtual-cluster.ts';
 
 function opened() {

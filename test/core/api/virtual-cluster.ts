@@ -1,6 +1,6 @@
 /** Real `Kv` handles on real replicas, in virtual time. */
 
-import type { Kv } from '../../../src/core/api/index.ts';
+import type { Kv } from '../../../src/client.ts';
 import {
   openHandle,
   type ConnectionHandlers,

@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 
-import type { Kv, KvValue, StateChange } from '../../../src/core/api/index.ts';
+import type { Kv, KvValue, StateChange } from '../../../src/client.ts';
 import { refused } from '../client/fake-cluster.ts';
 import { follow, track, VirtualCluster, Wire } from './virtual-cluster.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { loopbackWarning } from '../../../src/features/hosts/cluster/loopback-name.ts';
-import { parseNetwork } from '../../../src/core/config/network-config.ts';
+import { loopbackWarning } from '../../../../src/features/hosts/cluster/loopback-name.ts';
+import { parseNetwork } from '../../../../src/core/config/network-config.ts';
 
 function warningFor(listen: string, address: string | Error): Promise<string | undefined> {
   const addressOf = () =>

@@ -3,19 +3,19 @@
 import { dirname, join, relative } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
-import type { FileSystem } from '../../../src/core/base/platform/ports/index.ts';
+import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
+import type { FileSystem } from '../../../../src/core/base/platform/ports/index.ts';
 import {
   ensureDirectory,
   writeFileAtomically,
-} from '../../../src/core/cluster/directory/cluster-files.ts';
+} from '../../../../src/core/cluster/directory/cluster-files.ts';
 import {
   commitSwap,
   completeSwap,
   isSwapCommitted,
-} from '../../../src/features/backup/rescue/rescue-swap.ts';
-import { crashStates, worstCase } from '../../support/crash-states.ts';
-import { MemoryFileSystem } from '../../support/memory-file-system.ts';
+} from '../../../../src/features/backup/rescue/rescue-swap.ts';
+import { crashStates, worstCase } from '../../../support/crash-states.ts';
+import { MemoryFileSystem } from '../../../support/memory-file-system.ts';
 
 const SHARED = ['config/cluster.toml', 'tls/ca.pem', 'tls/ca.key'];
 const NEW = [...SHARED, 'config/node1.toml', 'data/node1/log'];

@@ -1,8 +1,8 @@
 /** The entry point of `omnikv/client`. */
 
-import { requireNode } from '../base/platform/node/node-version.ts';
+import { requireNode } from './core/base/platform/node/node-version.ts';
 
-export { connect, type ConnectOptions } from './connect.ts';
+export { connect, type ConnectOptions } from './core/api/connect.ts';
 export type {
   Committed,
   DirectoryOptions,
@@ -21,14 +21,14 @@ export type {
   Watch,
   WatchOptions,
   Writes,
-} from '../client/kv/kv.ts';
+} from './core/client/kv/kv.ts';
 export type {
   InputOf,
   OutputOf,
   SchemaIssue,
   SchemaResult,
   StandardSchema,
-} from '../client/kv/standard-schema.ts';
+} from './core/client/kv/standard-schema.ts';
 export type {
   CallOptions,
   Change,
@@ -38,8 +38,8 @@ export type {
   ScanOptions,
   StateChange,
   Written,
-} from '../client/options.ts';
-export { ConditionFailedError } from '../client/results.ts';
+} from './core/client/options.ts';
+export { ConditionFailedError } from './core/client/results.ts';
 export {
   OmnikvError,
   UnknownOutcomeError,
@@ -47,6 +47,6 @@ export {
   type ExitStatus,
   type OmnikvErrorOptions,
   type UnknownOutcomeErrorOptions,
-} from '../base/errors.ts';
+} from './core/base/errors.ts';
 
 requireNode();
