@@ -1,8 +1,10 @@
 /** The entry point of `omnikv/client`. */
 
 import { requireNode } from './core/base/platform/node/node-version.ts';
+import { openKv } from './core/api/connect.ts';
+import type { DirectoryOptions, Kv } from './core/client/kv/kv.ts';
+import { CLIENT_FEATURES } from './features/client.ts';
 
-export { connect, type ConnectOptions } from './core/api/connect.ts';
 export type {
   Committed,
   DirectoryOptions,
@@ -50,3 +52,17 @@ export {
 } from './core/base/errors.ts';
 
 requireNode();
+
+/** Where `connect` finds the cluster, and the defaults for the calls of its handle. */
+export type ConnectOptions = DirectoryOptions;
+
+/**
+ * Returns a handle on the cluster that `url` or `dir` names, or else `OMNIKV_URL` or `OMNIKV_DIR`,
+ * or else the one in or above the working directory. A string is short for `{ url }`.
+ *
+ * The handle connects on its first call and reconnects automatically, so the nodes need not be
+ * running yet. Rejects with OMNIKV_NOT_A_CLUSTER if no cluster is found.
+ */
+export function connect(options: ConnectOptions | string = {}): Promise<Kv> {
+  return openKv(typeof options === 'string' ? { url: options } : options, CLIENT_FEATURES);
+}

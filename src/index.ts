@@ -7,7 +7,7 @@
 
 import { requireNode } from './core/base/platform/node/node-version.ts';
 
-export { connect } from './core/api/connect.ts';
+export { connect } from './client.ts';
 export type { Kv } from './core/client/kv/kv.ts';
 export type { Message, MessageBody } from './core/log/omnipaxos/model/messages.ts';
 export type { OmniPaxosStatus } from './core/log/omnipaxos/omnipaxos.ts';

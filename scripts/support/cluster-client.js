@@ -4,10 +4,12 @@ import { tmpdir } from 'node:os';
 import { findCluster } from '../../src/core/cluster/index.ts';
 import { openHandle } from '../../src/core/client/index.ts';
 import { Handle } from '../../bench/omnikv/handle.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 /** @param {string} directory */
 function clusterOf(directory) {
   return findCluster({
+    features: CLUSTER_FEATURES,
     workingDirectory: directory,
     directory,
     environment: {

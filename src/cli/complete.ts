@@ -24,6 +24,7 @@ import { scanKey } from './terminal/render-value.ts';
 import { givenDirectory, givenUrl } from './base/arguments.ts';
 import { withoutAlias } from './base/alias.ts';
 import { looksLikeTtl } from './base/units.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
 
 const MANIFEST = packagePath('oclif.manifest.json');
 const MAX_KEYS = 100;
@@ -181,7 +182,7 @@ function linkNamesFrom(cluster: ReachedCluster, start: string): readonly string[
 
 function clusterOf(words: readonly string[]): ReachedCluster {
   const given = { directory: givenDirectory(words), url: givenUrl(words) };
-  return reach(locateCluster(chooseCluster(given)));
+  return reach(locateCluster({ ...chooseCluster(given), features: CLUSTER_FEATURES }));
 }
 
 async function findKeys(words: readonly string[], prefix: string): Promise<readonly string[]> {

@@ -22,6 +22,7 @@ import { Output } from './terminal/output.ts';
 import { GET } from './verbs/get.ts';
 import { readWords, type Answer, type KeyOperation, type Verb } from './syntax/verb.ts';
 import { CAS, DECR, DEL, INCR, PUT } from './verbs/writes.ts';
+import { CLIENT_FEATURES } from '../features/client.ts';
 
 /**
  * The table in verbs/index.ts would bring every other verb (an operation such as `scan`) into the
@@ -110,7 +111,7 @@ function parsePlain({ verb, words }: PlainCommand): KeyOperation | undefined {
 }
 
 async function ask({ verb, directory }: PlainCommand, operation: KeyOperation): Promise<Answer> {
-  const cluster = locateCluster(chooseCluster({ directory }));
+  const cluster = locateCluster({ ...chooseCluster({ directory }), features: CLIENT_FEATURES });
   const nodes = addressBookOf(cluster);
   const deadlineMs = nodes.isNetworked ? NETWORK_TIMEOUT_MS : TIMEOUT_MS;
   const client = openHandle({ clusterId: cluster.clusterId, nodes, deadlineMs });

@@ -45,6 +45,7 @@ import {
 import { reportBackup, takeBackup } from '../features/backup/snapshots/index.ts';
 import { isStandardOutput } from '../core/files/index.ts';
 import { isBucketUrl, resolveLocation } from '../features/backup/object-store/index.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
 
 const CREDENTIAL_NOTES: Readonly<Record<string, string>> = {
   'credentials-renewed': 'the credentials were renewed for a rotation of the authority',
@@ -199,8 +200,8 @@ export default class Backup extends ClusterCommand {
   }
 
   #acceptDisk(location: string, flags: DirectoryFlags): void {
-    const { layout } = this.reachCluster(flags);
-    const mountPoint = layout && storeMountPoint(layout, location, undefined);
+    const { layout, features } = this.reachCluster(flags);
+    const mountPoint = layout && storeMountPoint({ layout, features }, location, undefined);
     if (mountPoint === undefined)
       throw usageError('backup', `no archiver of this directory expects a disk for ${location}`);
     this.output.line(`the archiver no longer waits for a disk at ${mountPoint}`);
@@ -281,6 +282,6 @@ export default class Backup extends ClusterCommand {
       this.output.warn(`every user can read ${file ?? ''}; run chmod o-r on it`);
     });
     const directory = namedDirectory(flags);
-    return { directory, members, key: keyOfToken(token) };
+    return { directory, features: CLUSTER_FEATURES, members, key: keyOfToken(token) };
   }
 }

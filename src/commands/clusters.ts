@@ -2,6 +2,7 @@ import { BaseCommand } from '../cli/base/base-command.ts';
 import { timeoutFlag } from '../cli/base/flags.ts';
 import { renderTable } from '../cli/terminal/output.ts';
 import { runningClusters, type RunningCluster } from '../core/cluster/running-clusters.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
 
 export default class Clusters extends BaseCommand {
   static override readonly effect = 'reads';
@@ -15,7 +16,7 @@ export default class Clusters extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Clusters);
     const clusters = await this.step('asking the nodes', async () => {
-      return await runningClusters({ timeoutMs: flags.timeout });
+      return await runningClusters(CLUSTER_FEATURES, { timeoutMs: flags.timeout });
     });
     if (clusters.length === 0) this.output.note('no cluster runs on this machine');
     else {

@@ -4,6 +4,7 @@ import { portFlag } from '../cli/base/flags.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { showDashboard } from '../lab/cli/show-dashboard.ts';
 import { openCluster } from '../core/cluster/index.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
 
 const NODE_COUNT = 5;
 
@@ -36,7 +37,7 @@ export default class Demo extends BaseCommand {
         interruption,
         port: flags.port,
         opensBrowser: !flags['no-open'],
-        cluster: openCluster({ directory: lab.dir }),
+        cluster: openCluster({ features: CLUSTER_FEATURES, directory: lab.dir }),
         root: this.config.root,
         isDemo: true,
         exitNote: 'the demo cluster is then removed',

@@ -22,6 +22,8 @@ import { loopbackWarning } from '../features/hosts/cluster/loopback-name.ts';
 import { DEFAULT_JOIN_TIMEOUT_MS } from '../core/base/limits.ts';
 import { isOptionalValue } from '../cli/base/invocation.ts';
 import { installedUnitAudience } from '../core/base/platform/supervisor.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
+import { placeAt } from '../core/cluster/directory/find-cluster.ts';
 
 export default class Join extends BaseCommand {
   static override summary = 'Redeem an invitation on this host.';
@@ -86,9 +88,12 @@ export default class Join extends BaseCommand {
       throw usageError('join', '--cluster-mode needs --redis');
     const host = { isNode: network !== undefined, mayStart: flags.start };
     await guardNewCluster(directory, kind, named);
-    const plan = hasRedis ? await planGateway(directory, wantedPortOf(flags), host) : undefined;
+    const plan = hasRedis
+      ? await planGateway(placeAt(directory, CLUSTER_FEATURES), wantedPortOf(flags), host)
+      : undefined;
     const report = await this.step('redeeming the invitation', (onStep) => {
       return joinCluster({
+        features: CLUSTER_FEATURES,
         directory,
         invitation,
         network,
@@ -103,7 +108,10 @@ export default class Join extends BaseCommand {
     if (network !== undefined) warnOfTakenAddress(this.output, report, network);
     const joined = renderJoin(this.output, report);
     await warnOfCluster(this.output, report.directory);
-    this.output.success({ ...joined, ...(await setUpGateway(this.output, report, plan)) });
+    this.output.success({
+      ...joined,
+      ...(await setUpGateway(this.output, report, plan, CLUSTER_FEATURES)),
+    });
   }
 }
 

@@ -33,6 +33,7 @@ import { ClusterLayout } from '../core/config/cluster-layout.ts';
 import { nodeFileSystem } from '../core/base/platform/node/node-file-system.ts';
 import { installedUnitAudience } from '../core/base/platform/supervisor.ts';
 import { workingDirectory } from '../core/base/platform/surroundings.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
 
 export default class Restore extends BaseCommand {
   static override summary = 'Create a new cluster from a backup or an archive.';
@@ -124,9 +125,12 @@ export default class Restore extends BaseCommand {
         this.output,
       );
       const { source, node, archived, users, grants, ends, latestAuthority } = opened;
-      const archiveRole = flags.force ? await archiveRoleIn(layout.directory) : undefined;
+      const archiveRole = flags.force
+        ? await archiveRoleIn(layout.directory, CLUSTER_FEATURES)
+        : undefined;
       this.interruption.begin();
       const made = await restoreCluster({
+        features: CLUSTER_FEATURES,
         source,
         directory: layout.directory,
         ...shape,
@@ -241,7 +245,11 @@ export default class Restore extends BaseCommand {
 /** Call this before the restore, which moves the old node's files aside. */
 function supervisorOf(directory: string) {
   try {
-    const cluster = findCluster({ directory, workingDirectory: directory });
+    const cluster = findCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      workingDirectory: directory,
+    });
     return supervisedAudienceOf(cluster) ?? installedUnitAudience(directory);
   } catch {
     // The directory holds no cluster yet, or the restore itself reports what is wrong with it.
@@ -257,7 +265,7 @@ function shapeOf(
     readonly nodes?: number | undefined;
   },
 ) {
-  const old = flags.force ? shapeIn(pathOf(flags.dir ?? '')) : {};
+  const old = flags.force ? shapeIn(pathOf(flags.dir ?? ''), CLUSTER_FEATURES) : {};
   return {
     nodeCount: flags.nodes ?? old.nodeCount ?? DEFAULT_INIT_NODES,
     network: networkOf(flags) ?? old.network,

@@ -34,20 +34,22 @@ import {
   awaitOrphans,
   initIfEmpty,
   NodesFailedError,
-  requireBackupNames,
-  requireGatewayNames,
   runInForeground,
   startNodes,
   type Cluster,
   type LocalCluster,
   type StartReport,
 } from '../core/cluster/index.ts';
+import { requireBackupNames } from '../features/backup/cluster/backup-files.ts';
+import { requireGatewayNames } from '../features/redis/cluster/gateway-files.ts';
 import { completeRescue } from '../features/backup/rescue/rescue-hold.ts';
 import { findArchiver } from '../features/backup/cluster/archiver-record.ts';
 import { ignoreSuccessor } from '../features/backup/cluster/ignore-successor.ts';
 import { rejoinIfPassedOver } from '../features/hosts/cluster/join-cluster.ts';
 import { stopGateway, type StartedGateway } from '../features/redis/cluster/gateway-process.ts';
 import { renderGatewayStart, startChosenGateway } from '../features/redis/cli/redis-gateway.ts';
+import { CLUSTER_FEATURES } from '../features/cluster.ts';
+import { placeAt } from '../core/cluster/directory/find-cluster.ts';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
 
@@ -93,7 +95,7 @@ export default class Start extends ClusterCommand {
     const { args, flags } = await this.parse(Start);
     if (flags.foreground && !flags.wait)
       throw usageError('start', '--foreground and --no-wait exclude each other');
-    await completeRescue(namedDirectory(flags));
+    await completeRescue(placeAt(namedDirectory(flags), CLUSTER_FEATURES));
     const wanted = flags.redis === undefined ? undefined : wantedPortOf(flags);
     const named = flags.foreground
       ? args.nodes
@@ -254,7 +256,7 @@ export default class Start extends ClusterCommand {
     } catch (error) {
       if (!(error instanceof OmnikvError) || error.code !== 'OMNIKV_NOT_A_CLUSTER') throw error;
     }
-    const made = await initIfEmpty(namedDirectory(flags));
+    const made = await initIfEmpty(namedDirectory(flags), CLUSTER_FEATURES);
     if (made === undefined) {
       const message =
         'there is no cluster here, and the directory is not empty, so start makes none';

@@ -9,6 +9,7 @@ import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts
 import { fileOf } from '../features/redis/rdb/local-files.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const DEADLINE_MS = 4_102_444_800_123;
 let cluster: TempCluster;
@@ -25,7 +26,9 @@ function redis(db: number, ...commands: string[][]) {
 beforeAll(async () => {
   cluster = new TempCluster();
   await cluster.startWithSteadyLeader(1);
-  client = await connectToCluster(findCluster({ directory: cluster.directory }));
+  client = await connectToCluster(
+    findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory }),
+  );
 });
 
 afterAll(async () => {

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
 import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const FILL = `for i = 1, 5000 do redis.call('HSET', 'large', i, string.rep('v', 100)) end
   redis.call('HSET', 'small', 1, 'v', 2, 'v')
@@ -14,7 +15,7 @@ const FILL = `for i = 1, 5000 do redis.call('HSET', 'large', i, string.rep('v', 
 let cluster: TempCluster;
 
 async function ask({ directory }: TempCluster, ...commands: string[][]) {
-  const client = await connectToCluster(findCluster({ directory }));
+  const client = await connectToCluster(findCluster({ features: CLUSTER_FEATURES, directory }));
   const units = commands.map((args) => unitOf(0, [args]));
   return await runWrites(client, units, { deadlineMs: 60_000 }).finally(() => client.close());
 }

@@ -15,6 +15,7 @@ import {
   type LocalCluster,
 } from '../../src/core/cluster/index.ts';
 import { waitFor } from '../../src/core/admin/index.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const environment = { temporaryDirectory: tmpdir() };
 const PROGRAM = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
@@ -26,8 +27,14 @@ beforeEach(async () => {
   root = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-foreground-')));
   // More than 200 characters deep, with spaces and letters beyond ASCII.
   const directory = join(root, 'sehr tief ü/'.repeat(20));
-  await initCluster({ directory, nodeCount: 3, mode: 'new', environment });
-  cluster = openCluster({ workingDirectory: directory, environment });
+  await initCluster({
+    features: CLUSTER_FEATURES,
+    directory,
+    nodeCount: 3,
+    mode: 'new',
+    environment,
+  });
+  cluster = openCluster({ features: CLUSTER_FEATURES, workingDirectory: directory, environment });
 });
 
 afterEach(async () => {

@@ -14,6 +14,7 @@ import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { pace, until } from '../support/until.ts';
 import { connectToCluster, type Client } from '../support/handle.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const WRITERS = 4;
 const READS = 500;
@@ -81,7 +82,7 @@ class Load {
 async function begin(nodeCount: number): Promise<void> {
   await cluster.ok('init', '--nodes', String(nodeCount));
   await cluster.ok('start');
-  const found = findCluster({ directory: cluster.directory });
+  const found = findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory });
   load = new Load(await connectToCluster(found, { deadlineMs: 30_000 }));
 }
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { freePorts } from '../../bench/ports.ts';
 import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.ts';
-import { connect } from '../../src/core/api/connect.ts';
+import { connect } from '../../src/client.ts';
 import type { ActionRecord, ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
 import { packagePath } from '../../src/core/base/package-path.ts';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.ts';
@@ -18,6 +18,7 @@ import { ArchiverProcess } from '../support/archiver-process.ts';
 import { PATIENT } from '../support/patient-timeout.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 /** No other test uses this loopback address, so none can take a port between two steps. */
 const HOST = '127.0.0.45';
@@ -159,7 +160,9 @@ describe('in a guest directory', () => {
     await join(writer, ['writer', 'flusher']);
     await guest.ok('put', 'flushed', '1');
     await guest.ok('backup', 'before-flush.omnikv');
-    const client = await connectToCluster(findCluster({ directory: one.directory }));
+    const client = await connectToCluster(
+      findCluster({ features: CLUSTER_FEATURES, directory: one.directory }),
+    );
     await runWrites(client, [unitOf(0, [['FLUSHALL']])], { deadlineMs: 90_000 }).finally(() =>
       client.close(),
     );

@@ -6,6 +6,7 @@ import { isRemoved } from '../../src/core/store/kv/model/access.ts';
 import { findCluster, manage } from '../../src/core/cluster/index.ts';
 import { TwoHosts } from '../support/two-hosts.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 it.each([2, 3])(
   'reaches the cluster from a stopped host whose node %i was removed',
@@ -21,7 +22,9 @@ it.each([2, 3])(
     // The nodes reject a certificate once they have applied the entry that follows the change.
     const remove = async (pid: number) => {
       await db1.ok('member', 'remove', String(pid));
-      const client = await manage(findCluster({ directory: db1.directory })).connect();
+      const client = await manage(
+        findCluster({ features: CLUSTER_FEATURES, directory: db1.directory }),
+      ).connect();
       onTestFinished(() => client.close());
       await until(async () => {
         const { state } = await client.send({ kind: 'accessState' });

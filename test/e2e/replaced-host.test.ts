@@ -9,6 +9,7 @@ import { findCluster, localProvisioner, manage } from '../../src/core/cluster/in
 import { filledIn, printedIn } from '../support/printed-command.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const cluster = new TempCluster();
 const [DB1, DB3] = [
@@ -94,7 +95,7 @@ it('in every join that is printed for a host without data', async () => {
 
 /** Replaces a running node, and ends as a killed command would, around the change of the ports. */
 async function replaceHalfway(directory: string, old: number, when: string): Promise<void> {
-  const managed = manage(findCluster({ directory }));
+  const managed = manage(findCluster({ features: CLUSTER_FEATURES, directory }));
   const provisioner = localProvisioner(managed);
   const takePorts = async (pid: number, from: number) => {
     if (when === 'after') await provisioner.takePorts(pid, from);

@@ -13,6 +13,7 @@ import { clusterIdOf, rescueQuickly, startHosts } from '../support/rescue-hosts.
 import { filesWith } from '../support/search-files.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
 const [safe, empty] = [new TempCluster(), new TempCluster('', { process: 'own' })];
@@ -55,7 +56,10 @@ it('counts only the silence that it has watched', async () => {
   for (const host of [db1, db2]) await host.ok('crash', 'all');
 
   let nowMs = 0;
-  const watch = new MemberWatch(manage(findCluster({ directory: db3.directory })), () => nowMs);
+  const watch = new MemberWatch(
+    manage(findCluster({ features: CLUSTER_FEATURES, directory: db3.directory })),
+    () => nowMs,
+  );
   const silenceAfter = async ({ beforePollMs = 0, duringPollMs = 0 }) => {
     nowMs += beforePollMs;
     const seen = watch.poll();

@@ -8,6 +8,7 @@ import { findArchiver } from '../../src/features/backup/cluster/archiver-record.
 import { findCluster, stopNodes } from '../../src/core/cluster/index.ts';
 import { untilArchiver } from '../support/kept-backup.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const cluster = new TempCluster('c');
 const archive = cluster.path('../archive');
@@ -26,7 +27,7 @@ beforeEach(start);
 afterAll(() => cluster.dispose());
 
 it('names a moment while the nodes serve, and counts the writes that follow the archiver', async () => {
-  const directory = findCluster({ directory: cluster.directory });
+  const directory = findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory });
   const archiver = await findArchiver(directory);
   const putLarge = async (): Promise<void> => {
     // Ten of these values fill more than one segment.

@@ -24,6 +24,7 @@ import { cliEnvironment } from '../support/cli.ts';
 import { sweep } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 import { connectToCluster } from '../support/handle.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const UNCLOSED = fileURLToPath(new URL('../support/unclosed-cluster.js', import.meta.url));
 
@@ -68,7 +69,7 @@ function faultsIn(cluster: TestCluster): unknown {
 }
 
 afterAll(async () => {
-  for (const dir of made) await discardCluster(dir);
+  for (const dir of made) await discardCluster(dir, CLUSTER_FEATURES);
 });
 
 describe('a cluster in a test', () => {
@@ -91,7 +92,9 @@ describe('a cluster in a test', () => {
     await cluster.replace('2');
     await cluster.replace('leader');
     await Promise.all(writes);
-    expect(findCluster({ directory: cluster.dir }).pids).toHaveLength(3);
+    expect(findCluster({ features: CLUSTER_FEATURES, directory: cluster.dir }).pids).toHaveLength(
+      3,
+    );
     await cluster.verify();
   });
 
@@ -229,6 +232,7 @@ describe('cleanup', () => {
     await kv.put('a', 1n);
     // This write is not recorded, so it looks as if the store had invented the value.
     const found = findCluster({
+      features: CLUSTER_FEATURES,
       workingDirectory: cluster.dir,
       environment: { temporaryDirectory: tmpdir() },
     });

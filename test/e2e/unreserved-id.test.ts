@@ -7,6 +7,7 @@ import { findCluster, localProvisioner, manage } from '../../src/core/cluster/in
 import { nodeStatus } from '../../src/core/client/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 it('only a leader rejects an unreserved id for good, because another node may lag (M15)', async () => {
   const cluster = new TempCluster();
@@ -17,7 +18,9 @@ it('only a leader rejects an unreserved id for good, because another node may la
   const { invitation } = await cluster.json('invite', 'node', '--dir', 'db1');
   await cluster.ok('join', String(invitation), '--listen', `127.0.0.196:${second}`, '--dir', 'db2');
   await cluster.ok('start', '--dir', 'db2');
-  const client = await manage(findCluster({ directory: cluster.path('db1') })).connect();
+  const client = await manage(
+    findCluster({ features: CLUSTER_FEATURES, directory: cluster.path('db1') }),
+  ).connect();
   onTestFinished(() => client.close());
   const change = { ends: 2, members: [1, 2, 9], flexibleQuorum: undefined };
   const request = () =>
@@ -45,7 +48,9 @@ it.each([
     await cluster.ok('start');
     for (const line of lines) await cluster.ok(...line);
     // Without a port, the leader never records them. The command sees the moment before it would.
-    const managed = manage(findCluster({ directory: cluster.directory }));
+    const managed = manage(
+      findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory }),
+    );
     vi.spyOn(managed.network, 'addressOf').mockReturnValue('127.0.0.1:1');
     const change = { addedCount: 1, removed: [], timeoutMs: 90_000 };
 

@@ -10,6 +10,7 @@ import { rewritten, stopAtSnapshot } from '../support/changed-snapshot.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 import { connectToCluster, type Client } from '../support/handle.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const LARGE = { kind: 'bytes', value: new Uint8Array(1_000_000) } as const;
 
@@ -23,7 +24,7 @@ const verify = () => cluster.json('verify');
 beforeAll(async () => {
   await cluster.ok('init', '--nodes', '3');
   await cluster.ok('start');
-  const found = findCluster({ directory: cluster.directory });
+  const found = findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory });
   client = await connectToCluster(found, { deadlineMs: 30_000 });
   await client.put('first', 4n);
   while ((await client.status(3)).compactedIdx === 0) await writeLarge();

@@ -6,12 +6,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
 import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const SHIFTED_CLOCK = join(import.meta.dirname, '../compat/shifted-clock.cjs');
 const cluster = new TempCluster();
 
 async function ask(...commands: string[]) {
-  const client = await connectToCluster(findCluster({ directory: cluster.directory }));
+  const client = await connectToCluster(
+    findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory }),
+  );
   const units = commands.map((line) => unitOf(0, [line.split(' ')]));
   return await runWrites(client, units, { deadlineMs: 60_000 }).finally(() => client.close());
 }

@@ -35,6 +35,7 @@ import { DamagedHosts } from '../support/damaged-hosts.ts';
 import { OMNIKV, RunProcess } from '../support/run-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 /** queue-alerts.test.ts has the faults of these, some of which take ten minutes. */
 const tested = new Set([
@@ -334,7 +335,9 @@ describe('with a gateway beside an application', () => {
 
   // No input makes an assertion fail, so the test reports one as an archiver would.
   itFires('AssertionFailed', 'an archiver reports a failed assertion', async () => {
-    const client = await connectToCluster(locateCluster({ directory: cluster.directory }));
+    const client = await connectToCluster(
+      locateCluster({ features: CLUSTER_FEATURES, directory: cluster.directory }),
+    );
     await client.send({ kind: 'archiveAssertion' }, { node: 1 }).finally(() => client.close());
   });
   itFires('ClientLockedOut', 'its access is revoked', commands('access revoke shop'));

@@ -18,6 +18,7 @@ import { OMNIKV, RunProcess } from '../support/run-process.ts';
 import { useS3Endpoint } from '../support/s3-server.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { pace, until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const PLACE = 's3://acme-backups/shop';
 
@@ -136,7 +137,9 @@ it('backup --follow keeps its history through a restart, if the leader has joine
 it('another host takes the bucket over without a gap, and the last one continues it after a restore', async () => {
   const [first, ...others] = await startHosts(3);
   // No client writes after the nodes have joined, so only the archiver's own write gives them a stamp.
-  const client = await connectToCluster(findCluster({ directory: first!.cluster.directory }));
+  const client = await connectToCluster(
+    findCluster({ features: CLUSTER_FEATURES, directory: first!.cluster.directory }),
+  );
   const status = async () => JSON.parse((await client.send({ kind: 'status' })).json) as NodeStatus;
   const { sinceIdx } = (await status()).configuration!;
   const isAnchor = (line: Readonly<Record<string, unknown>>) =>

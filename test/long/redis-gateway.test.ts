@@ -12,6 +12,7 @@ import { locateCluster } from '../../src/core/cluster/directory/find-cluster.ts'
 import { startCluster, type TestCluster } from '../../src/lab/testing/index.ts';
 import { encodeCommand } from '../features/redis/gateway/resp-streams.ts';
 import { until } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const MiB = 1024 * 1024;
 
@@ -74,7 +75,9 @@ it('delivers four messages of 64 MiB from one transaction to each of three subsc
 });
 
 it('tells clients of endless scripts, and answers their reads and writes meanwhile', async () => {
-  const client = await connectToCluster(locateCluster({ directory: cluster.dir }));
+  const client = await connectToCluster(
+    locateCluster({ features: CLUSTER_FEATURES, directory: cluster.dir }),
+  );
   onTestFinished(() => client.close());
   await client.send({ kind: 'ping' });
   const scripts = Array.from({ length: 8 }, () => {

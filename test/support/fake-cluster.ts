@@ -16,6 +16,7 @@ import {
   type LocalCluster,
   type ClusterEnvironment,
 } from '../../src/core/cluster/index.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 export type Behaviour = 'fail' | 'exit' | 'full' | 'ignoreTerm' | 'silent';
 
@@ -47,6 +48,7 @@ export class FakeCluster {
   static async create(options: FakeClusterOptions = {}): Promise<FakeCluster> {
     const fake = new FakeCluster(options);
     await initCluster({
+      features: CLUSTER_FEATURES,
       directory: fake.directory,
       nodeCount: options.nodeCount ?? 3,
       mode: 'new',
@@ -57,6 +59,7 @@ export class FakeCluster {
 
   get cluster(): LocalCluster {
     this.#cluster ??= openCluster({
+      features: CLUSTER_FEATURES,
       workingDirectory: this.directory,
       environment: this.environment,
     });

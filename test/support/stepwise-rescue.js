@@ -13,6 +13,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { completeRescue } from '../../src/features/backup/rescue/rescue-hold.ts';
 import { findCluster, manage } from '../../src/core/cluster/index.ts';
 import { SurvivorRescue } from '../../src/features/backup/rescue/index.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
+import { placeAt } from '../../src/core/cluster/directory/find-cluster.ts';
 
 const [wanted, given = '{}'] = process.argv.slice(2);
 const directory = process.cwd();
@@ -51,10 +53,10 @@ const operator = {
 };
 const options = { from: [], operator, silenceMs: 1_000, timeoutMs: 90_000, ...JSON.parse(given) };
 try {
-  if (await completeRescue(directory)) print('completed');
+  if (await completeRescue(placeAt(directory, CLUSTER_FEATURES))) print('completed');
   else {
     const { kind, record } = await new SurvivorRescue(
-      manage(findCluster({ directory })),
+      manage(findCluster({ features: CLUSTER_FEATURES, directory })),
       options,
     ).run();
     print(`${kind} ${record?.source ?? ''}`);

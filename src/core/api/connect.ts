@@ -6,25 +6,16 @@ import { checkOptions } from '../client/kv/call-check.ts';
 import type { DirectoryOptions, Kv } from '../client/kv/kv.ts';
 import { KvHandle } from '../client/kv/kv-handle.ts';
 import { throwForProgram } from '../client/kv/program-error.ts';
+import type { ClusterFeature } from '../cluster/directory/cluster-handle.ts';
 
-/** Where `connect` finds the cluster, and the defaults for the calls of its handle. */
-export type ConnectOptions = DirectoryOptions;
-
-/**
- * Returns a handle on the cluster that `url` or `dir` names, or else `OMNIKV_URL` or `OMNIKV_DIR`,
- * or else the one in or above the working directory. A string is short for `{ url }`.
- *
- * The handle connects on its first call and reconnects automatically, so the nodes need not be
- * running yet. Rejects with OMNIKV_NOT_A_CLUSTER if no cluster is found.
- */
-export function connect(options: ConnectOptions | string = {}): Promise<Kv> {
-  return openKv(typeof options === 'string' ? { url: options } : options);
-}
-
-async function openKv(options: DirectoryOptions): Promise<Kv> {
+export async function openKv(
+  options: DirectoryOptions,
+  features: readonly ClusterFeature[],
+): Promise<Kv> {
   try {
     checkOptions('connect', options);
-    const cluster = locateCluster(chooseCluster({ directory: options.dir, url: options.url }));
+    const name = chooseCluster({ directory: options.dir, url: options.url });
+    const cluster = locateCluster({ ...name, features });
     const limits = { deadlineMs: options.deadlineMs, signal: options.signal, isPersistent: true };
     return new KvHandle(await connectToCluster(cluster, limits), limits);
   } catch (error) {

@@ -6,7 +6,8 @@ import { hasCode, OmnikvError } from '../base/errors.ts';
 import { shellQuote } from '../base/text.ts';
 import { requireOwner } from '../base/platform/node/ownership.ts';
 import { copyOf, identifyCluster, storeIdentity } from './directory/cluster-identity.ts';
-import { findCluster, holdsCluster, type Cluster } from './directory/find-cluster.ts';
+import { findCluster, holdsCluster } from './directory/find-cluster.ts';
+import type { Cluster } from './directory/cluster-handle.ts';
 import { inspectNodes, isLive } from './processes/node-process.ts';
 
 export interface Adoption {
@@ -17,12 +18,12 @@ export interface Adoption {
 }
 
 export async function adoptCluster(cluster: Cluster): Promise<Adoption> {
-  const { layout, clusterId, environment, fileSystem } = cluster;
+  const { layout, clusterId, environment, fileSystem, features } = cluster;
   requireOwner(layout, cluster.pids);
   const { copy, shared, ...identity } = identifyCluster(cluster);
   if (copy === undefined) return { from: undefined, former: 'absent' };
   const there = holdsCluster(copy.of, clusterId) && {
-    ...findCluster({ directory: copy.of, environment }),
+    ...findCluster({ directory: copy.of, environment, features }),
     fileSystem,
   };
   // The copy may have been moved to the original's path.

@@ -9,17 +9,14 @@
 import { existsSync } from 'node:fs';
 
 import { omnikv } from '../base/advice/index.ts';
-import { ClusterLayout } from '../config/cluster-layout.ts';
-import { nodeFileSystem } from '../base/platform/node/node-file-system.ts';
 import { requireOwner } from '../base/platform/node/ownership.ts';
-import { stopArchiver } from '../../features/backup/cluster/archiver-process.ts';
-import { configuredLocation, findArchiver } from '../../features/backup/cluster/archiver-record.ts';
 import { withCliLock } from './directory/cli-lock.ts';
 import type { OnStep } from '../admin/nodes/managed-cluster.ts';
 import { reading, removeIfEmpty, removeIfThere } from './directory/cluster-files.ts';
 import { requireSeparate } from './directory/cluster-identity.ts';
 import { OmnikvError } from '../base/errors.ts';
-import { findCluster, type Cluster, type Place } from './directory/find-cluster.ts';
+import { findCluster, placeAt } from './directory/find-cluster.ts';
+import type { Cluster, Place, ClusterFeature } from './directory/cluster-handle.ts';
 import { listSetAside, moveAside, moveBackCommand } from './directory/move-aside.ts';
 import { listOwn } from './directory/own-files.ts';
 import {
@@ -34,7 +31,6 @@ import {
 import { removeSocketDirectory } from './directory/socket-directory.ts';
 import { inspectNodes, isLive } from './processes/node-process.ts';
 import { stopNodes, type StopReport } from './processes/stop-nodes.ts';
-import { stopGateway } from '../../features/redis/cluster/gateway-process.ts';
 
 export interface DestroyReport {
   readonly stoppedCount: number;
@@ -54,11 +50,15 @@ interface DestroyOptions {
   /** Moves the data, settings and keys aside, and removes only the other files. */
   readonly keepsData?: boolean | undefined;
   readonly onStep?: OnStep | undefined;
-  /**
-   * Called before the nodes stop. If it resolves to a function, the cluster has an archive, and the data is
-   * moved aside unless that function finds all writes of the stopped nodes in it (Y70).
-   */
-  readonly completeArchive?: () => Promise<((stopped: StopReport) => Promise<boolean>) | undefined>;
+  /** Called before the nodes stop. Resolves to undefined if the cluster has no archive. */
+  readonly completeArchive?: () => Promise<KeptArchive | undefined>;
+}
+
+export interface KeptArchive {
+  /** Undefined if this directory's settings do not name the archive. */
+  readonly location: string | undefined;
+  /** The data is moved aside unless the archive has all writes of the stopped nodes (Y70). */
+  readonly isComplete: (stopped: StopReport) => Promise<boolean>;
 }
 
 export async function destroyCluster(
@@ -72,14 +72,12 @@ export async function destroyCluster(
   if (options.keepsData === true) requireOwner(layout, pids);
   checkRemoval(await planRemoval(cluster));
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(cluster));
-  await stopGateway(cluster);
-  const checkArchive = await options.completeArchive?.();
-  const location = checkArchive && (await configuredLocation(cluster));
-  // A supervised archiver stops with its node.
-  const archiver = await findArchiver(cluster);
-  if (archiver?.isSupervised === false) await stopArchiver(cluster).catch(() => undefined);
+  const companions = cluster.features.flatMap(({ companion }) => companion ?? []);
+  for (const { followsLog, stop } of companions) if (!followsLog) await stop(cluster, 'destroy');
+  const kept = await options.completeArchive?.();
+  for (const { followsLog, stop } of companions) if (followsLog) await stop(cluster, 'destroy');
   const stopped = await stopNodes(cluster, { pids, onStep: options.onStep });
-  const isComplete = (await checkArchive?.(stopped)) ?? true;
+  const isComplete = (await kept?.isComplete(stopped)) ?? true;
   const lock = { ...options, anyUser: true };
   const outcome = await withCliLock(cluster, lock, async (): Promise<Outcome> => {
     // A concurrent destroy has already removed the cluster.
@@ -96,6 +94,7 @@ export async function destroyCluster(
   if (outcome.moved === undefined) removeRunDirectory(cluster);
   else removeIfEmpty(layout.runDirectory);
   const stoppedCount = stopped.nodes.filter((node) => node.outcome !== 'alreadyDown').length;
+  const location = kept?.location;
   const archive = location !== undefined && { archive: { location, isComplete } };
   return { stoppedCount, ...outcome, setAsidePaths, ...archive };
 }
@@ -129,10 +128,12 @@ function setAside(cluster: Cluster, removable: readonly string[]): Outcome {
  * Completes an interrupted destroy, or returns undefined if there was none. No node can be running,
  * because `destroyCluster` stops them before it removes any file.
  */
-export async function finishDestroy(directory: string): Promise<DestroyReport | undefined> {
-  const fileSystem = nodeFileSystem;
-  const layout = new ClusterLayout({ directory, fileSystem });
-  const remains = { layout, fileSystem, pids: [] };
+export async function finishDestroy(
+  directory: string,
+  features: readonly ClusterFeature[],
+): Promise<DestroyReport | undefined> {
+  const remains = { ...placeAt(directory, features), pids: [] };
+  const { layout } = remains;
   const isInterrupted = () => existsSync(layout.destroyedFile) && !existsSync(layout.clusterFile);
   if (!isInterrupted()) return undefined;
   const setAsidePaths = reading(layout.dataDirectory, () => listSetAside(remains));
@@ -148,7 +149,8 @@ export async function finishDestroy(directory: string): Promise<DestroyReport | 
  * created a new cluster here.
  */
 async function requireStillStopped(cluster: Cluster): Promise<void> {
-  const { clusterId } = findCluster({ directory: cluster.layout.directory });
+  const { layout, features } = cluster;
+  const { clusterId } = findCluster({ directory: layout.directory, features });
   const live = (await inspectNodes(cluster)).filter(({ process }) => isLive(process));
   if (live.length === 0 && clusterId === cluster.clusterId) return;
   const what = live.length === 0 ? 'another cluster was created here' : 'nodes were started';

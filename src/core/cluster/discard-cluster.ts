@@ -9,24 +9,24 @@
 
 import { rmSync } from 'node:fs';
 
-import { ClusterLayout } from '../config/cluster-layout.ts';
-import { nodeFileSystem as fileSystem } from '../base/platform/node/node-file-system.ts';
 import { systemError } from '../base/system-error.ts';
 import { processesStartedIn } from './processes/process-search.ts';
-import { findArchiver } from '../../features/backup/cluster/archiver-record.ts';
 import { removeSocketDirectory } from './directory/socket-directory.ts';
 import { killProcesses } from './processes/stop-nodes.ts';
-import { findGateway } from '../../features/redis/cluster/gateway-record.ts';
+import { placeAt } from './directory/find-cluster.ts';
+import type { ClusterFeature } from './directory/cluster-handle.ts';
 
 /** With `files: 'keep'`, the nodes are killed but the directory stays. */
 export async function discardCluster(
   directory: string,
+  features: readonly ClusterFeature[],
   files: 'remove' | 'keep' = 'remove',
 ): Promise<void> {
-  const cluster = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
-  const companions = [await findGateway(cluster), await findArchiver(cluster)].flatMap(
-    (each) => each ?? [],
+  const cluster = placeAt(directory, features);
+  const found = await Promise.all(
+    features.flatMap(({ companion }) => companion?.find(cluster) ?? []),
   );
+  const companions = found.filter((each) => each !== undefined);
   await killProcesses([...(await processesStartedIn(cluster)), ...companions]);
   removeSocketDirectory(cluster);
   if (files === 'keep') return;

@@ -21,18 +21,16 @@ export {
   identityOf,
   isRemote,
   locateCluster,
+  placeAt,
   withResolvedLinks,
-  type Cluster,
-  type ClusterEnvironment,
-  type ClusterLocation,
-  type RemoteCluster,
 } from './directory/find-cluster.ts';
-export {
-  ownerOf,
-  requireBackupNames,
-  requireGatewayNames,
-  requireNames,
-} from './directory/own-files.ts';
+export type {
+  Cluster,
+  ClusterEnvironment,
+  ClusterLocation,
+  RemoteCluster,
+} from './directory/cluster-handle.ts';
+export { ownerOf, requireNames } from './directory/own-files.ts';
 export {
   checkNodeFiles,
   validateCluster,
@@ -44,7 +42,7 @@ export {
   DEFAULT_INIT_NODES,
   initCluster,
   initIfEmpty,
-  type GatewayReport,
+  type ExtendReport,
 } from './init-cluster.ts';
 export { localProvisioner, NO_PROVISIONER } from './local-members.ts';
 export { runInForeground } from './processes/foreground.ts';

@@ -7,25 +7,12 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { resolve } from 'node:path';
 
 import { advice, again, omnikv, startNodes, type Advice } from '../base/advice/index.ts';
-import {
-  ensureAuthority,
-  ensureNodeCredentials,
-  installAuthority,
-  type Authority,
-} from '../../features/hosts/certificates/index.ts';
 import { CLUSTER_FORMAT } from '../config/cluster-config.ts';
-import { ClusterLayout } from '../config/cluster-layout.ts';
 import { withPortOffset, type NetworkConfig } from '../config/network-config.ts';
 import type { Placement } from '../config/placement.ts';
-import {
-  renderClusterFile,
-  renderNodeFile,
-  readTemplate,
-  type StorageSettings,
-} from '../config/templates.ts';
+import { renderClusterFile, renderNodeFile, type StorageSettings } from '../config/templates.ts';
 import { adviceOf, hasCode, OmnikvError } from '../base/errors.ts';
 import { MAX_INIT_NODES } from '../base/limits.ts';
 import { nodeFileSystem } from '../base/platform/node/node-file-system.ts';
@@ -45,12 +32,14 @@ import {
   writing,
 } from './directory/cluster-files.ts';
 import { renewIdentity, requireSeparate } from './directory/cluster-identity.ts';
-import {
-  interruptedDestroy,
-  locateCluster,
-  type Cluster,
-  type ClusterEnvironment,
-} from './directory/find-cluster.ts';
+import { interruptedDestroy, locateCluster, placeAt } from './directory/find-cluster.ts';
+import type {
+  Cluster,
+  ClusterEnvironment,
+  Addition,
+  ClusterFeature,
+  Place,
+} from './directory/cluster-handle.ts';
 import { writeIgnoreFiles } from './directory/ignore-files.ts';
 import { moveAside, requireMovable } from './directory/move-aside.ts';
 import { isVacant, planDisks, reserveDisks, takeDisk } from './directory/node-disks.ts';
@@ -59,17 +48,12 @@ import {
   listOwn,
   listReplaced,
   nodeNames,
-  requireGatewayNames,
-  requireKeyNames,
   requireNames,
   type Entry,
 } from './directory/own-files.ts';
 import { forgetNode, inspectNode, isLive } from './processes/node-process.ts';
 import { requireNoOrphans } from './processes/orphaned-nodes.ts';
 import { prepareSocketDirectory } from './directory/socket-directory.ts';
-import { stopArchiver } from '../../features/backup/cluster/archiver-process.ts';
-import { stopGateway } from '../../features/redis/cluster/gateway-process.ts';
-import { isGatewayConfigured } from '../../features/redis/cluster/gateway-record.ts';
 
 export const DEFAULT_INIT_NODES = 3;
 /** No node has this id. */
@@ -77,6 +61,7 @@ const UNKNOWN_PID = 0;
 
 export interface InitClusterOptions {
   readonly directory: string;
+  readonly features: readonly ClusterFeature[];
   /** 1 to 9. */
   readonly nodeCount: number;
   /** `replace` first moves an existing cluster aside, and fails if one of its nodes is running. */
@@ -89,15 +74,13 @@ export interface InitClusterOptions {
   readonly network?: NetworkConfig | undefined;
   /** The zone and priority of each node, starting with node 1. */
   readonly placements?: readonly Placement[] | undefined;
-  /** The certificate authority of an earlier cluster. Default: a new one, if a port is open. */
-  readonly authority?: Authority | undefined;
   /**
    * Fills the new data directories before the marker file is written. If it fails, the new data
    * directories and configuration files are removed.
    */
   readonly fill?: ((cluster: Cluster) => Promise<void>) | undefined;
-  /** Writes `config/redis.toml`, unless it exists, so that `start` runs a Redis gateway. */
-  readonly hasRedis?: boolean | undefined;
+  /** What the cluster gets beyond its nodes. It is written in this order, after `fill`. */
+  readonly additions?: readonly Addition[] | undefined;
 }
 
 export interface InitReport {
@@ -121,11 +104,10 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
   }
   // Reject a port that is too high before any file is written.
   if (options.network !== undefined) withPortOffset(options.network, nodeCount - 1);
-  const fileSystem = nodeFileSystem;
-  const layout = new ClusterLayout({ directory: resolve(options.directory), fileSystem });
+  const place = placeAt(options.directory, options.features);
   const clusterId = randomBytes(16).toString('hex');
   const pids = Array.from({ length: nodeCount }, (_, index) => index + 1);
-  const cluster: Cluster = { layout, clusterId, pids, environment, fileSystem };
+  const cluster: Cluster = { ...place, clusterId, pids, environment };
   // Check before the lock creates `run/`, so that a rejected init leaves no files.
   requireFreeNames(cluster, options);
   if (options.mode === 'new') requireNoCluster(cluster);
@@ -137,7 +119,7 @@ export async function initCluster(options: InitClusterOptions): Promise<InitRepo
     await build(cluster, options).catch((error: unknown) => {
       throw movedTo === undefined ? error : withOldData(error, movedTo);
     });
-    return { directory: layout.directory, clusterId, pids, movedTo };
+    return { directory: place.layout.directory, clusterId, pids, movedTo };
   });
 }
 
@@ -146,44 +128,49 @@ function requireFreeNames(cluster: Cluster, options: InitClusterOptions): void {
   const { layout, pids } = cluster;
   const ofNodes = pids.flatMap((pid) => nodeNames(layout, pid));
   requireNames(cluster, [...clusterNames(cluster), ...ofNodes]);
-  if ((options.network ?? options.authority) !== undefined) requireKeyNames(cluster);
-  if (options.hasRedis === true) requireGatewayNames(cluster);
+  for (const addition of [...forNetwork(options), ...(options.additions ?? [])])
+    addition.requireNames(cluster);
 }
 
-export interface GatewayReport extends InitReport {
-  /** False if the cluster had a gateway before. */
+function forNetwork({ network, features }: InitClusterOptions): readonly Addition[] {
+  return network === undefined ? [] : features.flatMap((feature) => feature.forNetwork ?? []);
+}
+
+export interface ExtendOptions extends Pick<
+  InitClusterOptions,
+  'directory' | 'features' | 'network' | 'additions'
+> {
+  readonly nodeCount?: number | undefined;
+  /** Says how to extend the cluster without `nodeCount` and `network`. */
+  readonly remedy: Advice;
+}
+
+export interface ExtendReport extends InitReport {
+  /** False if the cluster had all additions before. */
   readonly isAdded: boolean;
 }
 
 /**
- * Gives the cluster or the guest directory at `directory` a Redis gateway if asked, and changes nothing else.
+ * Gives the cluster or the guest directory at `directory` the additions, and changes nothing else.
  * Returns undefined if the directory is neither. Throws `OMNIKV_CLUSTER_EXISTS` if the caller also
  * asks for another number of nodes or for a port, which only a new cluster could have.
  */
-export async function extendCluster(
-  options: Pick<InitClusterOptions, 'directory' | 'network' | 'hasRedis'> & {
-    readonly nodeCount?: number | undefined;
-  },
-): Promise<GatewayReport | undefined> {
-  const fileSystem = nodeFileSystem;
-  const layout = new ClusterLayout({ directory: resolve(options.directory), fileSystem });
+export async function extendCluster(options: ExtendOptions): Promise<ExtendReport | undefined> {
+  const { features, additions = [] } = options;
+  const place = placeAt(options.directory, features);
+  const { layout, fileSystem } = place;
   if (!reading(layout.clusterFile, () => statusOf(fileSystem, layout.clusterFile)))
     return undefined;
-  const { clusterId } = locateCluster({ directory: layout.directory });
+  const { clusterId } = locateCluster({ directory: layout.directory, features });
   const pids = layout.pids();
   if (options.network !== undefined || (options.nodeCount ?? pids.length) !== pids.length) {
     const message = `${layout.directory} is already a cluster, whose nodes --nodes and --listen cannot change`;
-    const suggestions = [
-      options.hasRedis === true
-        ? advice`to add only the gateway, and keep the data: ${omnikv`init --redis`}`
-        : advice`to add only the backup, and keep the data: ${again({ nodes: false, listen: false, advertise: false })}`,
-    ];
-    throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, { suggestions });
+    throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, { suggestions: [options.remedy] });
   }
-  const cluster = { layout, clusterId, pids, environment: socketSurroundings(), fileSystem };
-  if (options.hasRedis === true) requireGatewayNames(cluster);
+  const cluster = { ...place, clusterId, pids, environment: socketSurroundings() };
+  for (const addition of additions) addition.requireNames(cluster);
   const isAdded =
-    options.hasRedis === true && (await withCliLock(cluster, {}, () => configureGateway(cluster)));
+    additions.length > 0 && (await withCliLock(cluster, {}, () => writeAll(cluster, additions)));
   return { directory: layout.directory, clusterId, pids, movedTo: undefined, isAdded };
 }
 
@@ -194,28 +181,24 @@ export async function extendCluster(
  * Throws `OMNIKV_CLUSTER_EXISTS` if the directory holds files of an earlier cluster: a cluster that
  * has lost data must never be silently replaced by an empty one.
  */
-export async function initIfEmpty(directory: string): Promise<InitReport | undefined> {
-  const fileSystem = nodeFileSystem;
-  const names = listIfThere(fileSystem, directory);
-  if (names.some((name) => !name.startsWith('.'))) {
-    requireNoCluster(
-      { layout: new ClusterLayout({ directory, fileSystem }), fileSystem },
-      omnikv`init --force`,
-    );
+export async function initIfEmpty(
+  directory: string,
+  features: readonly ClusterFeature[],
+): Promise<InitReport | undefined> {
+  if (listIfThere(nodeFileSystem, directory).some((name) => !name.startsWith('.'))) {
+    requireNoCluster(placeAt(directory, features), omnikv`init --force`);
     return undefined;
   }
-  return await initCluster({ directory, nodeCount: DEFAULT_INIT_NODES, mode: 'new' });
+  return await initCluster({ directory, features, nodeCount: DEFAULT_INIT_NODES, mode: 'new' });
 }
 
-async function build(
-  cluster: Cluster,
-  { storage, fill, network: first, placements, authority, hasRedis }: InitClusterOptions,
-): Promise<void> {
+async function build(cluster: Cluster, options: InitClusterOptions): Promise<void> {
+  const { storage, fill, network: first, placements, additions = [] } = options;
   const { layout, fileSystem, clusterId, pids } = cluster;
   const { createNodeDirectory, listDataDirectory } = await import('../log/storage/index.ts');
   const directories = [layout.configDirectory, layout.dataDirectory, layout.logDirectory];
   for (const directory of directories) ensureDirectory(fileSystem, directory);
-  writeIgnoreFiles(layout);
+  writeIgnoreFiles(cluster);
   await prepareSocketDirectory(cluster, { isAnyNodeRunning: false });
   // Do not inherit the link faults of an earlier cluster.
   removeIfThere(fileSystem, layout.linksFile);
@@ -241,12 +224,7 @@ async function build(
     }
     throw error;
   });
-  if (authority !== undefined) installAuthority(layout, authority);
-  if (first !== undefined) {
-    await ensureAuthority(layout, clusterId);
-    await ensureNodeCredentials(layout, clusterId, pids);
-  }
-  if (hasRedis === true) configureGateway(cluster);
+  await writeAll(cluster, [...additions, ...forNetwork(options)]);
   fileSystem.syncDirectory(layout.dataDirectory);
   const marker = renderClusterFile({ fileSystem, clusterId });
   writeFileAtomically(fileSystem, layout.clusterFile, marker);
@@ -254,13 +232,11 @@ async function build(
   fileSystem.syncDirectory(layout.directory);
 }
 
-/** Writes `config/redis.toml`. Returns false if it exists already. */
-function configureGateway(cluster: Cluster): boolean {
-  if (isGatewayConfigured(cluster)) return false;
-  const { layout, fileSystem } = cluster;
-  const text = readTemplate(fileSystem, 'redis.toml');
-  writeFileAtomically(fileSystem, layout.redisConfigFile, text);
-  return true;
+/** Resolves to whether any addition is new. */
+async function writeAll(cluster: Cluster, additions: readonly Addition[]): Promise<boolean> {
+  let isAdded = false;
+  for (const addition of additions) if (await addition.write(cluster)) isAdded = true;
+  return isAdded;
 }
 
 /** Adds the location of the old data to an error, so that the user can still find it. */
@@ -272,11 +248,9 @@ function withOldData(error: unknown, movedTo: string): unknown {
   return new OmnikvError(code, `${message}; the old data is in ${movedTo}`, { suggestions, cause });
 }
 
-function requireNoCluster(
-  { layout, fileSystem }: Pick<Cluster, 'layout' | 'fileSystem'>,
-  forced: Advice = again({ force: true }),
-): void {
-  const found = findRemains(layout, fileSystem);
+function requireNoCluster(place: Place, forced: Advice = again({ force: true })): void {
+  const { layout, fileSystem } = place;
+  const found = findRemains(place);
   if (found.includes('config/cluster.toml')) {
     const message = `${layout.directory} is already a cluster (format ${CLUSTER_FORMAT}, nodes ${layout.pids().join(', ')})`;
     throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
@@ -311,11 +285,8 @@ function statusOf(fileSystem: Cluster['fileSystem'], path: string): boolean {
 }
 
 /** Returns the paths of an earlier cluster that init would overwrite, relative to the cluster directory. */
-export function findRemains(
-  layout: ClusterLayout,
-  fileSystem: Cluster['fileSystem'],
-): readonly string[] {
-  const names = listRemains({ layout, fileSystem }).map(({ name }) => name);
+export function findRemains(place: Place): readonly string[] {
+  const names = listRemains(place).map(({ name }) => name);
   return [
     ...['data/node', 'config/', 'tls/ca', 'tls/phase'].flatMap((start) =>
       names.filter((name) => name.startsWith(start)),
@@ -325,7 +296,7 @@ export function findRemains(
   ];
 }
 
-function listRemains(place: Pick<Cluster, 'layout' | 'fileSystem'>): readonly Entry[] {
+function listRemains(place: Place): readonly Entry[] {
   // An empty disk for a node is no remainder of a cluster.
   const isUsed = ({ name, pid }: Entry) => name !== `data/node${pid}` || !isVacant(place, pid!);
   return [...listReplaced(place).filter(isUsed), ...listOwn(place, 'rescue')];
@@ -346,14 +317,11 @@ export async function replaceExisting(
   cluster: Cluster,
   also: readonly Entry[] = [],
 ): Promise<string | undefined> {
-  const { layout, fileSystem } = cluster;
-  requireLinkTarget(layout.dataDirectory);
+  requireLinkTarget(cluster.layout.dataDirectory);
   requireSeparate(cluster, 'config', 'tls');
   await requireNoneRunning(cluster);
-  await stopGateway(cluster);
-  // An archiver that hangs on its disk must not prevent a restore (Y64).
-  await stopArchiver(cluster).catch(() => undefined);
-  if (findRemains(layout, fileSystem).length + also.length === 0) return undefined;
+  for (const { companion } of cluster.features) await companion?.stop(cluster, 'replace');
+  if (findRemains(cluster).length + also.length === 0) return undefined;
   return moveAside(cluster, [...listRemains(cluster), ...also]).target;
 }
 

@@ -22,7 +22,7 @@ import {
   writing,
 } from './directory/cluster-files.ts';
 import { requireSeparate } from './directory/cluster-identity.ts';
-import type { Cluster } from './directory/find-cluster.ts';
+import type { Cluster } from './directory/cluster-handle.ts';
 import { moveAside } from './directory/move-aside.ts';
 import { isVacant, planDisks, reserveDisks, takeDisk } from './directory/node-disks.ts';
 import { listOwn, nodeNames, requireNames } from './directory/own-files.ts';

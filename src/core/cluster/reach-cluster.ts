@@ -7,13 +7,9 @@ import { membershipOf } from '../base/membership.ts';
 import { addressBookOf } from './directory/cluster-addresses.ts';
 import { knownMembership, networkOf } from './directory/cluster-network.ts';
 import { connectToCluster } from './directory/connect-to-cluster.ts';
-import { isRemote, type ClusterLocation, type RemoteCluster } from './directory/find-cluster.ts';
-import { manage, type LocalCluster } from './processes/local-cluster.ts';
-import {
-  findGateway,
-  gatewayDirectoryOf,
-  isGatewayConfigured,
-} from '../../features/redis/cluster/gateway-record.ts';
+import { isRemote } from './directory/find-cluster.ts';
+import type { ClusterLocation, RemoteCluster } from './directory/cluster-handle.ts';
+import { manage, localStateOf, type LocalCluster } from './processes/local-cluster.ts';
 
 export type ReachedCluster = LocalCluster | (RemoteCluster & ManagedCluster);
 
@@ -32,10 +28,7 @@ export function reach(location: ClusterLocation): ReachedCluster {
     detailsOf: noLocalNode,
     updateLinks: noLocalNode,
     readLinks: () => NO_LINKS,
-    isOwnGatewayDown: async () => {
-      const own = gatewayDirectoryOf(location);
-      return own !== undefined && isGatewayConfigured(own) && !(await findGateway(own));
-    },
+    ...localStateOf(location),
     storedMembership: async () => {
       const unknown = membershipOf({ configurationId: 1, pid: 1, peers: [] });
       return await Promise.resolve(knownMembership(location) ?? unknown);

@@ -9,6 +9,7 @@ import { collectStatus } from '../admin/status/cluster-status.ts';
 import type { StatusOptions } from '../admin/status/collect-overview.ts';
 import { findNodesByDirectory } from './processes/process-search.ts';
 import { openCluster } from './processes/local-cluster.ts';
+import type { ClusterFeature } from './directory/cluster-handle.ts';
 
 export type RunningCluster =
   | {
@@ -28,12 +29,15 @@ export type RunningCluster =
     };
 
 /** Returns the clusters sorted by directory. */
-export async function runningClusters(options: StatusOptions): Promise<readonly RunningCluster[]> {
+export async function runningClusters(
+  features: readonly ClusterFeature[],
+  options: StatusOptions,
+): Promise<readonly RunningCluster[]> {
   const found = [...(await findNodesByDirectory())].sort(([a], [b]) => (a < b ? -1 : 1));
   return await Promise.all(
     found.map(async ([directory, processes]): Promise<RunningCluster> => {
       try {
-        const cluster = openCluster({ directory });
+        const cluster = openCluster({ directory, features });
         const { runningCount, nodes, leader } = await collectStatus(cluster, options);
         const { clusterId } = cluster;
         const nodeCount = nodes.length;

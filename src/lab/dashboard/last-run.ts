@@ -75,14 +75,14 @@ export function writeWriters(cluster: ReachedCluster, writers: readonly number[]
  * user, or if another program's file has the name.
  */
 function store(
-  { layout, pids }: ReachedCluster,
+  { layout, pids, features }: ReachedCluster,
   file: 'dashboardFile' | 'dashboardWritersFile',
   content: object,
 ): void {
   if (layout === undefined || fileSystem.status(layout.clusterFile) === undefined) return;
   // The owner's next dashboard could not read a file that root wrote.
   if (otherOwnerOf(layout, pids) !== undefined) return;
-  if (ownerOf({ layout, fileSystem }, layout[file]) === 'foreign') return;
+  if (ownerOf({ layout, fileSystem, features }, layout[file]) === 'foreign') return;
   ensureDirectory(fileSystem, layout.runDirectory);
   writeFileAtomically(fileSystem, layout[file], `${JSON.stringify(content)}\n`);
 }

@@ -24,7 +24,7 @@ import {
   readIfThere,
   writeFileAtomically,
 } from '../../core/cluster/directory/cluster-files.ts';
-import { holdsCluster } from '../../core/cluster/directory/find-cluster.ts';
+import { holdsCluster, placeAt } from '../../core/cluster/directory/find-cluster.ts';
 import { discardCluster } from '../../core/cluster/discard-cluster.ts';
 import { findCluster, stopNodes, type Cluster } from '../../core/cluster/index.ts';
 import { findGateway } from '../../features/redis/cluster/gateway-record.ts';
@@ -32,6 +32,7 @@ import { findRemains, initCluster } from '../../core/cluster/init-cluster.ts';
 import { inspectNodes, waitUntilGone } from '../../core/cluster/processes/node-process.ts';
 import { spawnReaper, type Reaper } from '../testing/spawn-reaper.ts';
 import { makeTestDirectory, TEST_SEGMENT_BYTES } from '../testing/test-directory.ts';
+import { CLUSTER_FEATURES } from '../../features/cluster.ts';
 
 /** The smallest cluster that survives the loss of a node. */
 export const CHAOS_NODES = 3;
@@ -62,12 +63,13 @@ export async function withDirectory(options: DirectoryOptions, use: Use): Promis
     await withTemporary(nodeCount, use);
     return;
   }
-  const layout = new ClusterLayout({ directory, fileSystem });
+  const place = placeAt(directory, CLUSTER_FEATURES);
+  const { layout } = place;
   const guard = await lock(layout);
   try {
-    if (findRemains(layout, fileSystem).length === 0 && !existsSync(layout.foundingFile)) {
+    if (findRemains(place).length === 0 && !existsSync(layout.foundingFile)) {
       const fill = (cluster: Cluster) => Promise.resolve(cluster).then(writeMarker);
-      await initCluster({ directory, nodeCount, mode: 'new', fill });
+      await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount, mode: 'new', fill });
       options.onCreated(directory);
     }
     const cluster = await reopen(layout);
@@ -88,10 +90,10 @@ async function withTemporary(nodeCount: number, use: Use): Promise<void> {
       sync: 'never',
       keepForUndoBytes: DEV_KEEP_FOR_UNDO_BYTES,
     } as const;
-    await initCluster({ directory, nodeCount, mode: 'new', storage });
-    await use(findCluster({ directory }));
+    await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount, mode: 'new', storage });
+    await use(findCluster({ features: CLUSTER_FEATURES, directory }));
   } finally {
-    await discardCluster(directory);
+    await discardCluster(directory, CLUSTER_FEATURES);
     await reaper?.dismiss();
   }
 }
@@ -105,7 +107,7 @@ async function withKept(cluster: Cluster, use: Use): Promise<void> {
   } finally {
     if (holdsCluster(directory, cluster.clusterId)) {
       await stopNodes(cluster, { pids: cluster.pids });
-      await discardCluster(directory, 'keep');
+      await discardCluster(directory, CLUSTER_FEATURES, 'keep');
     }
     await reaper.dismiss();
   }
@@ -134,7 +136,7 @@ async function reopen(layout: ClusterLayout): Promise<Cluster> {
       suggestions: [omnikv`dev --dir NEW_DIRECTORY`],
     });
   }
-  const cluster = findCluster({ directory });
+  const cluster = findCluster({ features: CLUSTER_FEATURES, directory });
   requireOwner(layout, cluster.pids);
   // If the last run has just been killed, its reaper would mistake the new processes for the old ones.
   const { reaper, place } = marker;

@@ -7,7 +7,8 @@
 import { holdsCluster } from '../../core/cluster/directory/find-cluster.ts';
 import { discardCluster } from '../../core/cluster/discard-cluster.ts';
 import { isTestDirectory } from './test-directory.ts';
+import { CLUSTER_FEATURES } from '../../features/cluster.ts';
 
 const [, , directory = '', keptId = ''] = process.argv;
-if (keptId === '' && isTestDirectory(directory)) await discardCluster(directory);
-else if (holdsCluster(directory, keptId)) await discardCluster(directory, 'keep');
+if (keptId === '' && isTestDirectory(directory)) await discardCluster(directory, CLUSTER_FEATURES);
+else if (holdsCluster(directory, keptId)) await discardCluster(directory, CLUSTER_FEATURES, 'keep');

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { nameOf } from '../../core/client/kv/call-check.ts';
-import type { Kv } from '../../client.ts';
+import type { Kv } from '../../core/client/kv/kv.ts';
 import { KvHandle } from '../../core/client/kv/kv-handle.ts';
 import { startRecording } from '../checker/recording.ts';
 import type { Client } from '../../core/client/index.ts';
@@ -51,6 +51,7 @@ import type {
   TestCluster,
   WaitTarget,
 } from './test-cluster.ts';
+import { CLUSTER_FEATURES } from '../../features/cluster.ts';
 
 export interface TestClusterParts {
   readonly cluster: Cluster;
@@ -254,10 +255,10 @@ export class RunningTestCluster implements TestCluster {
     if (this.#pendingCalls.size > 0) {
       // Killing the nodes makes pending calls end soon. Those calls may still write files or start
       // a node, so the cluster is discarded again afterwards.
-      await discardCluster(this.dir, 'keep');
+      await discardCluster(this.dir, CLUSTER_FEATURES, 'keep');
       await Promise.all(this.#pendingCalls);
     }
-    await discardCluster(this.dir, this.#keepsDirectory ? 'keep' : 'remove');
+    await discardCluster(this.dir, CLUSTER_FEATURES, this.#keepsDirectory ? 'keep' : 'remove');
     await this.#reaper.dismiss();
   }
 

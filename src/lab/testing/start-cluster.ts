@@ -24,6 +24,7 @@ import { RunningTestCluster } from './running-test-cluster.ts';
 import { spawnReaper, type Reaper } from './spawn-reaper.ts';
 import type { TestCluster } from './test-cluster.ts';
 import { makeTestDirectory, TEST_SEGMENT_BYTES } from './test-directory.ts';
+import { CLUSTER_FEATURES } from '../../features/cluster.ts';
 
 /** The options of `startCluster`. */
 export interface StartClusterOptions {
@@ -83,18 +84,19 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<T
   try {
     reaper = await spawnReaper(directory);
     await initCluster({
+      features: CLUSTER_FEATURES,
       directory,
       nodeCount: nodes,
       mode: 'new',
       placements,
       storage: { segmentBytes: TEST_SEGMENT_BYTES, sync: isDurable ? 'always' : 'never' },
     });
-    const cluster = findCluster({ directory });
+    const cluster = findCluster({ features: CLUSTER_FEATURES, directory });
     await startNodes(cluster, { pids: cluster.pids });
     const redisUrl = redis ? await startRedis(cluster) : undefined;
     return new RunningTestCluster({ cluster, reaper, isRecorded: record, redisUrl });
   } catch (error) {
-    await discardCluster(directory);
+    await discardCluster(directory, CLUSTER_FEATURES);
     await reaper?.dismiss();
     throw withTestSuggestions(error, undefined);
   }

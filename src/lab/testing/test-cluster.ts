@@ -3,7 +3,7 @@
  * program's compiler need not read it.
  */
 
-import type { Kv } from '../../client.ts';
+import type { Kv } from '../../core/client/kv/kv.ts';
 
 /** How long a fault lasts. */
 export interface FaultOptions {

@@ -10,6 +10,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { connect, type ConnectOptions } from '../../../src/client.ts';
 import { initCluster } from '../../../src/core/cluster/index.ts';
 import * as library from '../../../src/index.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 let root: string;
 
@@ -19,7 +20,13 @@ beforeEach(async () => {
   for (const name of ['one', 'two']) {
     const directory = join(root, name);
     mkdirSync(directory);
-    await initCluster({ directory, nodeCount: 1, mode: 'new', environment });
+    await initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 1,
+      mode: 'new',
+      environment,
+    });
   }
 });
 

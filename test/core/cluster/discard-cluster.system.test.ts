@@ -16,6 +16,7 @@ import {
   type FakeClusterOptions,
 } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const made: FakeCluster[] = [];
 
@@ -39,7 +40,7 @@ async function allRun({ cluster }: FakeCluster): Promise<void> {
 }
 
 afterEach(async () => {
-  for (const fake of made.splice(0)) await discardCluster(fake.root);
+  for (const fake of made.splice(0)) await discardCluster(fake.root, CLUSTER_FEATURES);
 });
 
 describe('discarding a cluster', () => {
@@ -49,10 +50,10 @@ describe('discarding a cluster', () => {
     await allRun(other);
     await pauseNodes(fake.cluster, { pids: [2] });
     expect(await processesStartedIn(fake.cluster)).toHaveLength(3);
-    await discardCluster(fake.directory);
+    await discardCluster(fake.directory, CLUSTER_FEATURES);
     expect(existsSync(fake.directory)).toBe(false);
     expect(await processesStartedIn(other.cluster)).toHaveLength(1);
-    await discardCluster(other.directory);
+    await discardCluster(other.directory, CLUSTER_FEATURES);
   });
 
   it('stops nodes that are just starting, even if run/ and config/ are gone', async () => {
@@ -60,7 +61,7 @@ describe('discarding a cluster', () => {
     expect(await processesStartedIn(fake.cluster)).toHaveLength(3);
     expect(processesOf(fake.directory)).toHaveLength(3);
     for (const name of ['run', 'config']) rmSync(join(fake.directory, name), { recursive: true });
-    await discardCluster(fake.directory);
+    await discardCluster(fake.directory, CLUSTER_FEATURES);
     expect(processesOf(fake.directory)).toEqual([]);
     expect(existsSync(fake.directory)).toBe(false);
   });
@@ -70,7 +71,7 @@ describe('discarding a cluster', () => {
     const words = ['-c', 'read line', 'get', '--node', '1', '--dir', fake.directory];
     const client = spawn('sh', words, { cwd: fake.directory });
     const exited = once(client, 'exit');
-    await discardCluster(fake.directory);
+    await discardCluster(fake.directory, CLUSTER_FEATURES);
     client.stdin.on('error', () => undefined).end('\n');
     expect(await exited).toEqual([0, null]);
   });
@@ -80,17 +81,17 @@ describe('discarding a cluster', () => {
     const { socketDirectory } = fake.cluster.layout;
     expect(socketDirectory.startsWith(fake.root)).toBe(false);
     expect(existsSync(socketDirectory)).toBe(true);
-    await discardCluster(fake.directory);
+    await discardCluster(fake.directory, CLUSTER_FEATURES);
     expect(existsSync(socketDirectory)).toBe(false);
   });
 
   it('can keep its files, and can be repeated', async () => {
     const fake = await running({ nodeCount: 1 });
-    await discardCluster(fake.directory, 'keep');
+    await discardCluster(fake.directory, CLUSTER_FEATURES, 'keep');
     expect(await processesStartedIn(fake.cluster)).toEqual([]);
     expect(existsSync(fake.cluster.layout.clusterFile)).toBe(true);
-    await discardCluster(fake.directory);
-    await discardCluster(fake.directory);
+    await discardCluster(fake.directory, CLUSTER_FEATURES);
+    await discardCluster(fake.directory, CLUSTER_FEATURES);
     expect(existsSync(fake.directory)).toBe(false);
   });
 });

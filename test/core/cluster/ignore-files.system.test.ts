@@ -32,6 +32,8 @@ import {
 } from '../../../src/core/cluster/directory/ignore-files.ts';
 import { stagedLayout } from '../../../src/features/backup/rescue/rescue-swap.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { placeAt } from '../../../src/core/cluster/directory/find-cluster.ts';
 
 function project(files: Readonly<Record<string, string>>) {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-ignore-'));
@@ -80,7 +82,7 @@ it("adds its patterns once to the user's files, and creates no file that would t
 
 it("creates files that are as readable as the project's own, because another user may build or commit it", () => {
   const { directory } = project({ ...PACKAGE, Dockerfile: '' });
-  ignorePath(join(directory, 'backup.key'));
+  ignorePath(join(directory, 'backup.key'), CLUSTER_FEATURES);
   const readersOf = (name: string) => statSync(join(directory, name)).mode & 0o444;
   for (const name of ['.gitignore', '.dockerignore'])
     expect(readersOf(name)).toBe(readersOf('Dockerfile'));
@@ -151,10 +153,10 @@ it('hides a cluster in a subdirectory from Yarn, and removes those files with th
     project({ ...PACKAGE, 'yarn.lock': '', 'kv/.gitignore': old }).directory,
     'kv',
   );
-  refreshIgnoreFiles({ directory });
+  refreshIgnoreFiles(placeAt(directory, CLUSTER_FEATURES));
   expect(readFileSync(join(directory, '.gitignore'), 'utf8')).toContain('\n./data/node[0-9]*/\n');
   expect(readdirSync(join(directory, 'tls'))).toEqual(['.gitignore']);
-  removeIgnoreFiles({ directory });
+  removeIgnoreFiles(placeAt(directory, CLUSTER_FEATURES));
   expect(readdirSync(directory)).toEqual([]);
 });
 
@@ -170,7 +172,7 @@ it.each(['backup.key', '#[1].key', '!a *\\ ', 'schlüssel', 'line\nbreak', 'a/b/
   (name) => {
     const { directory } = project({ '.gitignore': '!*.key', 'a/mine': '', 'mine.key': '' });
     const path = join(directory, name);
-    ignorePath(name.endsWith('.log') ? dirname(path) : path);
+    ignorePath(name.endsWith('.log') ? dirname(path) : path, CLUSTER_FEATURES);
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, 'secret');
     expect(added(directory)).toEqual(['a/mine', 'mine.key']);
@@ -180,7 +182,7 @@ it.each(['backup.key', '#[1].key', '!a *\\ ', 'schlüssel', 'line\nbreak', 'a/b/
 it('adds one line for all dated backups, and covers a partial file', () => {
   const { directory, read } = project({ '.gitignore': 'dist' });
   const names = ['2027-01-05.omnikv', '2027-01-06.omnikv'];
-  for (const name of names) ignorePath(join(directory, name));
+  for (const name of names) ignorePath(join(directory, name), CLUSTER_FEATURES);
   expect(read('.gitignore')).toMatch(/^dist\n(?:.+\n){3}$/);
   for (const name of [...names, `${names[0]}.omnikv-0123abcd-7.tmp`, '2027.omnikv'])
     writeFileSync(join(directory, name), '');
@@ -208,7 +210,7 @@ it('gives every build context above it the lines, and removes nothing outside it
   expect(read('var/.containerignore')).toMatch(/^\*\n!kv\n[^]*\n\/kv\/data\/node\[0-9\]\*\/\n/);
   removeIgnoreFiles(place);
   expect(readdirSync(directory).sort()).toEqual(['.dockerignore', 'api.Dockerfile', 'var']);
-  ignorePath(join(directory, 'var/backup.key'));
+  ignorePath(join(directory, 'var/backup.key'), CLUSTER_FEATURES);
   expect(read('.dockerignore')).toContain('\n/var/backup.key\n');
 });
 
@@ -220,8 +222,8 @@ const declaring = (packageManager: string) => ({
 
 it('hides a cluster and a key in a .yarnignore, which replaces the .gitignore for Yarn 1', () => {
   const { directory, read } = project({ ...PACKAGE, '.yarnignore': 'test\n' });
-  writeIgnoreFiles({ directory });
-  ignorePath(join(directory, 'a.key'));
+  writeIgnoreFiles(placeAt(directory, CLUSTER_FEATURES));
+  ignorePath(join(directory, 'a.key'), CLUSTER_FEATURES);
   expect(read('.yarnignore').split('\n')).toEqual(
     expect.arrayContaining(['test', '/tls/ca.key', '/a.key']),
   );

@@ -28,6 +28,7 @@ import { readIdentity } from '../../../src/core/log/storage/index.ts';
 import { configurePort } from '../../../src/features/redis/cluster/port-setup.ts';
 import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const environment = FAKE_ENVIRONMENT;
 const made: FakeCluster[] = [];
@@ -79,7 +80,13 @@ describe('init', () => {
     expect((await create({ nodeCount: 9 })).cluster.pids).toHaveLength(9);
     const { directory } = empty();
     for (const nodeCount of [0, 10, 1.5]) {
-      const init = initCluster({ directory, nodeCount, mode: 'new', environment });
+      const init = initCluster({
+        features: CLUSTER_FEATURES,
+        directory,
+        nodeCount,
+        mode: 'new',
+        environment,
+      });
       await expect(init).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
     }
     expect(readdirSync(directory)).toEqual([]);
@@ -90,7 +97,13 @@ describe('init', () => {
     writeFileSync(join(directory, 'mine.txt'), 'mine');
     mkdirSync(join(directory, 'data'));
     writeFileSync(join(directory, 'data', 'mine.csv'), '1');
-    await initCluster({ directory, nodeCount: 3, mode: 'new', environment });
+    await initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 3,
+      mode: 'new',
+      environment,
+    });
     expect(readFileSync(join(directory, 'mine.txt'), 'utf8')).toBe('mine');
     expect(existsSync(join(directory, 'data', 'mine.csv'))).toBe(true);
   });
@@ -98,7 +111,13 @@ describe('init', () => {
   it('refuses a directory that is a cluster, and changes nothing in it', async () => {
     const { directory, cluster } = await create();
     const before = readFileSync(cluster.layout.clusterFile, 'utf8');
-    const init = initCluster({ directory, nodeCount: 5, mode: 'new', environment });
+    const init = initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 5,
+      mode: 'new',
+      environment,
+    });
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_EXISTS', exit: 73 });
     expect(readFileSync(cluster.layout.clusterFile, 'utf8')).toBe(before);
     expect(readdirSync(join(directory, 'config'))).toHaveLength(4);
@@ -116,34 +135,58 @@ describe('init', () => {
 
   it('adds a Redis gateway to an existing cluster, and keeps its files', async () => {
     const { directory, cluster } = await create();
-    await expect(extendCluster({ hasRedis: true, directory, nodeCount: 5 })).rejects.toMatchObject({
+    await expect(
+      extendCluster({ features: CLUSTER_FEATURES, hasRedis: true, directory, nodeCount: 5 }),
+    ).rejects.toMatchObject({
       code: 'OMNIKV_CLUSTER_EXISTS',
       suggestions: [expect.not.stringContaining('--force')],
     });
     const { clusterId, layout } = cluster;
-    expect(await extendCluster({ hasRedis: true, directory })).toMatchObject({
+    expect(
+      await extendCluster({ features: CLUSTER_FEATURES, hasRedis: true, directory }),
+    ).toMatchObject({
       clusterId,
       isAdded: true,
     });
     writeFileSync(layout.redisConfigFile, '# mine');
-    expect(await extendCluster({ hasRedis: true, directory, nodeCount: 3 })).toMatchObject({
+    expect(
+      await extendCluster({ features: CLUSTER_FEATURES, hasRedis: true, directory, nodeCount: 3 }),
+    ).toMatchObject({
       isAdded: false,
     });
     expect(readFileSync(layout.redisConfigFile, 'utf8')).toBe('# mine');
-    expect(await extendCluster({ hasRedis: true, directory: empty().directory })).toBeUndefined();
+    expect(
+      await extendCluster({
+        features: CLUSTER_FEATURES,
+        hasRedis: true,
+        directory: empty().directory,
+      }),
+    ).toBeUndefined();
   });
 
   it('P10: refuses data without a marker, as an init that was interrupted leaves it', async () => {
     const { directory } = empty();
     mkdirSync(join(directory, 'data', 'node1', 'log'), { recursive: true });
-    const init = initCluster({ directory, nodeCount: 3, mode: 'new', environment });
+    const init = initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 3,
+      mode: 'new',
+      environment,
+    });
     await expect(init).rejects.toThrow(/holds data\/node1/);
     expect(readdirSync(directory)).toEqual(['data']);
   });
 
   it('with replace moves data and configuration aside and begins a new cluster', async () => {
     const { directory, cluster } = await create();
-    const report = await initCluster({ directory, nodeCount: 2, mode: 'replace', environment });
+    const report = await initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 2,
+      mode: 'replace',
+      environment,
+    });
     expect(report.clusterId).not.toBe(cluster.clusterId);
     expect(report.movedTo).toMatch(/\/data\.old-\d{8}T\d{6}$/);
     const old = report.movedTo ?? '';
@@ -151,7 +194,11 @@ describe('init', () => {
     expect(readIdentity({ fileSystem, path: join(old, 'node3') }).clusterId).toBe(
       cluster.clusterId,
     );
-    const again = findCluster({ workingDirectory: directory, environment });
+    const again = findCluster({
+      features: CLUSTER_FEATURES,
+      workingDirectory: directory,
+      environment,
+    });
     expect(again.pids).toEqual([1, 2]);
     expect(again.clusterId).toBe(report.clusterId);
   });
@@ -159,7 +206,13 @@ describe('init', () => {
   it('with replace refuses while a node runs', async () => {
     const { directory, cluster } = await create();
     await startNodes(cluster, { pids: [2], readiness: 'none' });
-    const init = initCluster({ directory, nodeCount: 3, mode: 'replace', environment });
+    const init = initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 3,
+      mode: 'replace',
+      environment,
+    });
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_RUNNING' });
     expect(existsSync(cluster.layout.nodeDataDirectory(2))).toBe(true);
   });
@@ -167,7 +220,13 @@ describe('init', () => {
   it('says which path is in the way', async () => {
     const { directory } = empty();
     writeFileSync(join(directory, 'logs'), 'a file');
-    const init = initCluster({ directory, nodeCount: 3, mode: 'new', environment });
+    const init = initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 3,
+      mode: 'new',
+      environment,
+    });
     await expect(init).rejects.toMatchObject({
       code: 'OMNIKV_IO',
       message: expect.stringContaining(`${directory}/logs is in the way`) as string,
@@ -191,17 +250,27 @@ describe('finding a cluster', () => {
     const { directory, cluster } = await create();
     const below = join(directory, 'a b', 'ü');
     mkdirSync(below, { recursive: true });
-    const found = findCluster({ workingDirectory: below, environment });
+    const found = findCluster({ features: CLUSTER_FEATURES, workingDirectory: below, environment });
     expect(found.layout.directory).toBe(cluster.layout.directory);
   });
 
   it('resolves a given directory from the working directory, and does not search its parents', async () => {
     const { directory, root } = await create({ below: 'x' });
-    expect(findCluster({ workingDirectory: root, directory: 'x', environment }).pids).toHaveLength(
-      3,
-    );
+    expect(
+      findCluster({
+        features: CLUSTER_FEATURES,
+        workingDirectory: root,
+        directory: 'x',
+        environment,
+      }).pids,
+    ).toHaveLength(3);
     const find = () =>
-      findCluster({ workingDirectory: root, directory: join(directory, 'data'), environment });
+      findCluster({
+        features: CLUSTER_FEATURES,
+        workingDirectory: root,
+        directory: join(directory, 'data'),
+        environment,
+      });
     expect(find).toThrow(/data is not a cluster/);
   });
 
@@ -216,9 +285,15 @@ describe('finding a cluster', () => {
     if (isRoot) process.seteuid?.(65_534);
     try {
       const hidden: unknown = expect.objectContaining({ code: 'OMNIKV_IO' });
-      expect(() => findCluster({ workingDirectory: directory, environment })).toThrow(hidden);
-      expect(() => findCluster({ directory, environment })).toThrow(hidden);
-      expect(() => findCluster({ workingDirectory: below, environment })).toThrow(/neither/);
+      expect(() =>
+        findCluster({ features: CLUSTER_FEATURES, workingDirectory: directory, environment }),
+      ).toThrow(hidden);
+      expect(() => findCluster({ features: CLUSTER_FEATURES, directory, environment })).toThrow(
+        hidden,
+      );
+      expect(() =>
+        findCluster({ features: CLUSTER_FEATURES, workingDirectory: below, environment }),
+      ).toThrow(/neither/);
     } finally {
       if (isRoot) process.seteuid?.(0);
       chmodSync(cluster.layout.configDirectory, 0o700);
@@ -228,7 +303,11 @@ describe('finding a cluster', () => {
   it('rejects a non-cluster directory, another platform, a damaged marker, or a cluster without nodes', async () => {
     const { directory: none } = empty();
     const find = (directory: string, platform = 'linux') =>
-      findCluster({ workingDirectory: directory, environment: { ...environment, platform } });
+      findCluster({
+        features: CLUSTER_FEATURES,
+        workingDirectory: directory,
+        environment: { ...environment, platform },
+      });
     expect(() => find(none)).toThrow(expect.objectContaining({ code: 'OMNIKV_NOT_A_CLUSTER' }));
     expect(() => find(none, 'darwin')).toThrow(/is a cluster/);
     expect(() => find(none, 'win32')).toThrow(
@@ -289,7 +368,13 @@ describe('destroy', () => {
     const report = await destroyCluster(cluster);
     expect(report).toEqual({ stoppedCount: 2, keptPaths: ['logs/mine.log'], setAsidePaths: [] });
     expect(readdirSync(directory).sort()).toEqual(['logs', 'mine.txt']);
-    const init = initCluster({ directory, nodeCount: 3, mode: 'new', environment });
+    const init = initCluster({
+      features: CLUSTER_FEATURES,
+      directory,
+      nodeCount: 3,
+      mode: 'new',
+      environment,
+    });
     expect((await init).pids).toEqual([1, 2, 3]);
   });
 });

@@ -9,6 +9,7 @@ import { withCliLock } from '../../../src/core/cluster/directory/cli-lock.ts';
 import { planRemoval, removeAll } from '../../../src/core/cluster/directory/removal-plan.ts';
 import { findCluster, finishDestroy, initCluster } from '../../../src/core/cluster/index.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 async function create(): Promise<FakeCluster> {
   const fake = await FakeCluster.create({ nodeCount: 1 });
@@ -28,8 +29,10 @@ it('names and finishes a destroy that was interrupted before any of its removals
     const killed = { ...cluster, fileSystem: { ...cluster.fileSystem, remove } };
     const plan = await planRemoval(cluster);
     expect(() => removeAll(killed, plan)).toThrow('killed');
-    expect(() => findCluster({ directory })).toThrow('interrupted omnikv destroy');
-    expect(await finishDestroy(directory)).toMatchObject({ keptPaths: [] });
+    expect(() => findCluster({ features: CLUSTER_FEATURES, directory })).toThrow(
+      'interrupted omnikv destroy',
+    );
+    expect(await finishDestroy(directory, CLUSTER_FEATURES)).toMatchObject({ keptPaths: [] });
     expect(readdirSync(directory)).toEqual([]);
   }
 });
@@ -37,11 +40,13 @@ it('names and finishes a destroy that was interrupted before any of its removals
 it('never mistakes a cluster, even without its marker, for an interrupted destroy', async () => {
   const { cluster, directory } = await create();
   writeFileSync(cluster.layout.destroyedFile, '');
-  expect(await finishDestroy(directory)).toBeUndefined();
-  await initCluster({ directory, nodeCount: 1, mode: 'replace' });
+  expect(await finishDestroy(directory, CLUSTER_FEATURES)).toBeUndefined();
+  await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'replace' });
   rmSync(cluster.layout.clusterFile);
-  expect(await finishDestroy(directory)).toBeUndefined();
-  expect(() => findCluster({ directory })).toThrow('an init or restore was interrupted');
+  expect(await finishDestroy(directory, CLUSTER_FEATURES)).toBeUndefined();
+  expect(() => findCluster({ features: CLUSTER_FEATURES, directory })).toThrow(
+    'an init or restore was interrupted',
+  );
 });
 
 it('removes the temporary files of dead processes, and no others', async () => {

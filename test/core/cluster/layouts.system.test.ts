@@ -50,10 +50,12 @@ import { requireReplaceable } from '../../../src/core/cluster/init-cluster.ts';
 import { requireOwnArchive } from '../../../src/features/backup/archive/inherit-archive.ts';
 import '../../support/seed-properties.ts';
 import { sweep } from '../../support/sweep.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { placeAt } from '../../../src/core/cluster/directory/find-cluster.ts';
 
-const open = (directory: string) => findCluster({ directory });
+const open = (directory: string) => findCluster({ features: CLUSTER_FEATURES, directory });
 const init = (directory: string, mode: 'new' | 'replace' = 'new', nodeCount = 3) =>
-  initCluster({ directory, nodeCount, mode });
+  initCluster({ features: CLUSTER_FEATURES, directory, nodeCount, mode });
 const start = (directory: string) => renewIdentity(open(directory));
 
 const COMMANDS = {
@@ -72,8 +74,8 @@ const COMMANDS = {
     }
   },
   async rescue(directory: string) {
-    requireSwappable(directory, { nodeCount: 3, sources: [] });
-    const hold = await RescueHold.take(directory);
+    requireSwappable(placeAt(directory, CLUSTER_FEATURES), { nodeCount: 3, sources: [] });
+    const hold = await RescueHold.take(placeAt(directory, CLUSTER_FEATURES));
     try {
       await hold.reserveDisks(3);
       await init(hold.staged.directory);
@@ -501,7 +503,13 @@ describe("a node's disk", () => {
     await reserveDisks(open(first), planDisks(open(first), [1, 2, 3]), () => rmSync(path));
     const fill = () => Promise.reject(new Error('damaged backup'));
     await expect(
-      initCluster({ directory: first, nodeCount: 3, mode: 'replace', fill }),
+      initCluster({
+        features: CLUSTER_FEATURES,
+        directory: first,
+        nodeCount: 3,
+        mode: 'replace',
+        fill,
+      }),
     ).rejects.toThrow('damaged backup');
     await init(first);
     expect(site.diskOf(join(path, 'log'))).toBe(disk);
@@ -524,12 +532,15 @@ describe("a node's disk", () => {
     const { site, first } = newSite();
     await init(first);
     site.separate(join(first, 'data/node2'), 'link');
-    const [hold, copy] = [await RescueHold.take(first), join(site.root, 'copy')];
+    const [hold, copy] = [
+      await RescueHold.take(placeAt(first, CLUSTER_FEATURES)),
+      join(site.root, 'copy'),
+    ];
     await hold.reserveDisks(3);
     await init(hold.staged.directory);
     execFileSync('cp', ['-a', first, copy]);
     await hold.swap(() => undefined).finally(() => hold.release());
-    await awaitRescue(copy, { http: undefined, logger: silentLogger });
+    await awaitRescue(placeAt(copy, CLUSTER_FEATURES), { http: undefined, logger: silentLogger });
     expect(existsSync(join(first, 'data/node2/IDENTITY'))).toBe(true);
   });
 
@@ -537,12 +548,16 @@ describe("a node's disk", () => {
     const { site, first } = newSite();
     await init(first);
     site.separate(join(first, 'data/node2'), 'link');
-    const [hold, kept] = [await RescueHold.take(first), join(site.root, 'kept')];
+    const [hold, kept] = [
+      await RescueHold.take(placeAt(first, CLUSTER_FEATURES)),
+      join(site.root, 'kept'),
+    ];
     await hold.reserveDisks(3);
     await init(hold.staged.directory);
     execFileSync('cp', ['-a', hold.staged.directory, kept]);
     await hold.release();
-    const run = () => awaitRescue(first, { http: undefined, logger: silentLogger });
+    const run = () =>
+      awaitRescue(placeAt(first, CLUSTER_FEATURES), { http: undefined, logger: silentLogger });
     for (const command of [run, () => COMMANDS.rescue(first)]) {
       mkdirSync(join(first, 'data/rescue'));
       execFileSync('cp', ['-a', kept, hold.staged.directory]);
@@ -555,13 +570,14 @@ describe("a node's disk", () => {
     const { site, first } = newSite();
     await init(first, 'new', 1);
     site.separate(join(first, 'data/node1'), 'link');
-    const hold = await RescueHold.take(first);
+    const hold = await RescueHold.take(placeAt(first, CLUSTER_FEATURES));
     await hold.reserveDisks(1);
     const { clusterId } = await init(hold.staged.directory, 'new', 1);
     const [aside, files] = [join(first, 'data.old'), [join(first, 'config/node1.toml')]];
     commitSwap(open(first), { aside, data: ['node1'], files });
     await hold.release();
-    const run = () => awaitRescue(first, { http: undefined, logger: silentLogger });
+    const run = () =>
+      awaitRescue(placeAt(first, CLUSTER_FEATURES), { http: undefined, logger: silentLogger });
     const [disk, away] = [join(site.root, 'disk1'), join(site.root, 'away')];
     renameSync(disk, away);
     await expect(run()).rejects.toThrow('whose target does not exist');
@@ -575,7 +591,7 @@ describe("a node's disk", () => {
     const { site, first } = newSite();
     await init(first);
     site.separate(join(first, 'data/node2'), 'link');
-    const hold = await RescueHold.take(first);
+    const hold = await RescueHold.take(placeAt(first, CLUSTER_FEATURES));
     await hold.reserveDisks(3);
     await init(hold.staged.directory);
     await hold.release();

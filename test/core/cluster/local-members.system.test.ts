@@ -10,6 +10,7 @@ import type { Configuration } from '../../../src/core/base/membership.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { readIdentity, readMembershipFile } from '../../../src/core/log/storage/index.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const IN_FORCE: Configuration = {
   ...{ configurationId: 1, members: [1, 2, 3], sinceIdx: 0, lastPid: 3 },
@@ -94,7 +95,9 @@ describe('a node that was removed', () => {
       );
     }
     expect(await problems()).toEqual([undefined, undefined, undefined]);
-    expect(findCluster({ directory: cluster.layout.directory }).pids).toEqual([1, 3, 4]);
+    expect(
+      findCluster({ features: CLUSTER_FEATURES, directory: cluster.layout.directory }).pids,
+    ).toEqual([1, 3, 4]);
   });
 
   it('has its configuration moved aside even if its disk is lost', async () => {

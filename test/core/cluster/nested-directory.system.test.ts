@@ -15,9 +15,10 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
 import { placeNewCluster } from '../../../src/cli/base/publish-guard.ts';
-import { connect } from '../../../src/core/api/connect.ts';
+import { connect } from '../../../src/client.ts';
 import { findCluster, initCluster } from '../../../src/core/cluster/index.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 function packageWith(files: readonly string[], ...own: readonly string[]): TempCluster {
   const project = new TempCluster('shop');
@@ -101,7 +102,8 @@ it.each<[string, readonly string[], (project: TempCluster) => unknown]>([
   [
     'a cluster is there',
     ['data'],
-    ({ directory }) => initCluster({ directory, nodeCount: 1, mode: 'new' }),
+    ({ directory }) =>
+      initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' }),
   ],
 ])('keeps the usual paths if %s', async (_, files, prepare) => {
   const project = packageWith(files, 'config/default.json');
@@ -113,6 +115,8 @@ it('leaves a cluster that the user has put into .omnikv/ to --dir', async () => 
   const project = packageWith(['data'], 'src/index.js');
   await project.ok('init', '--nodes', '1', '--dir', '.omnikv');
   for (const workingDirectory of [project.directory, join(project.directory, 'src')])
-    expect(() => findCluster({ workingDirectory })).toThrow('nor any parent');
+    expect(() => findCluster({ features: CLUSTER_FEATURES, workingDirectory })).toThrow(
+      'nor any parent',
+    );
   expect((await project.json('init', '--force')).error?.message).toContain('would publish');
 });

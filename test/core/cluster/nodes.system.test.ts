@@ -25,6 +25,7 @@ import { machine } from '../../../src/core/base/platform/machine.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
 import { manage } from '../../../src/core/cluster/processes/local-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const made: FakeCluster[] = [];
 
@@ -329,14 +330,22 @@ describe("identifying a node's process", () => {
     const { cluster, root, directory, environment } = await create({ below: 'one' });
     const osPids = await run(cluster, [1]);
     copyFiles(directory, join(root, 'two'));
-    const copy = findCluster({ workingDirectory: join(root, 'two'), environment });
+    const copy = findCluster({
+      features: CLUSTER_FEATURES,
+      workingDirectory: join(root, 'two'),
+      environment,
+    });
     expect(await kindOf(copy, 1)).toBe('down');
     expect((await crashNodes(copy, { pids: [1] })).nodes[0]?.outcome).toBe('alreadyDown');
     // Now the reverse: the original moves away, and the copy takes over its path.
     renameSync(directory, join(root, 'three'));
     renameSync(join(root, 'two'), directory);
     expect(await kindOf(cluster, 1)).toBe('down');
-    const moved = findCluster({ workingDirectory: join(root, 'three'), environment });
+    const moved = findCluster({
+      features: CLUSTER_FEATURES,
+      workingDirectory: join(root, 'three'),
+      environment,
+    });
     for (const forget of [() => undefined, () => rmSync(moved.layout.runFile(1))]) {
       forget();
       expect(await inspectNode(moved, 1)).toMatchObject({ osPid: osPids.get(1) });
@@ -351,7 +360,11 @@ describe("identifying a node's process", () => {
     const { cluster, root, directory, environment } = await create({ below: 'one' });
     const osPids = await run(cluster, [1]);
     renameSync(directory, join(root, 'two'));
-    const moved = findCluster({ workingDirectory: join(root, 'two'), environment });
+    const moved = findCluster({
+      features: CLUSTER_FEATURES,
+      workingDirectory: join(root, 'two'),
+      environment,
+    });
     expect(await kindOf(moved, 1)).toBe('running');
     await crashNodes(moved, { pids: [1] });
     expect(isAlive(osPids.get(1))).toBe(false);

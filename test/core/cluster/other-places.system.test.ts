@@ -32,6 +32,7 @@ import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/no
 import { readIdentity } from '../../../src/core/log/storage/index.ts';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const isRoot = process.getuid?.() === 0;
 
@@ -52,7 +53,13 @@ afterEach(async () => {
 
 const replace = () => {
   const { directory } = fake;
-  return initCluster({ directory, nodeCount: 3, mode: 'replace', environment: FAKE_ENVIRONMENT });
+  return initCluster({
+    features: CLUSTER_FEATURES,
+    directory,
+    nodeCount: 3,
+    mode: 'replace',
+    environment: FAKE_ENVIRONMENT,
+  });
 };
 
 /** Moves a path, and leaves a symlink in its place. */
@@ -107,7 +114,11 @@ describe('symlinked data', () => {
     expect(again).not.toBe(movedTo);
     expect(readdirSync(movedTo)).toHaveLength(4);
     const { setAsidePaths } = await destroyCluster(
-      findCluster({ directory: fake.directory, environment: FAKE_ENVIRONMENT }),
+      findCluster({
+        features: CLUSTER_FEATURES,
+        directory: fake.directory,
+        environment: FAKE_ENVIRONMENT,
+      }),
     );
     expect([...setAsidePaths].sort()).toEqual([movedTo, again].sort());
   });

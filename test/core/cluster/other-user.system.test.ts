@@ -17,6 +17,7 @@ import {
 import { withOwnerAdvice } from '../../../src/core/base/platform/node/ownership.ts';
 import { systemError } from '../../../src/core/base/system-error.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const OWNER = 23_456;
 
@@ -39,7 +40,13 @@ describe.runIf(process.geteuid?.() === 0)('a cluster of another user', () => {
     ['member add', () => changeMembers(fake.cluster, localProvisioner(fake.cluster), change)],
     [
       'init --force',
-      () => initCluster({ directory: fake.directory, nodeCount: 1, mode: 'replace' }),
+      () =>
+        initCluster({
+          features: CLUSTER_FEATURES,
+          directory: fake.directory,
+          nodeCount: 1,
+          mode: 'replace',
+        }),
     ],
   ])('rejects %s, which creates files', async (_name, run) => {
     await expect(run()).rejects.toMatchObject({ code: 'OMNIKV_WRONG_USER' });

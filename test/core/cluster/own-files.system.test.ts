@@ -39,6 +39,8 @@ import {
 import { removeGroupAccess } from '../../../src/features/hosts/kubernetes/group-access.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
 import { addForeignFiles } from '../../support/foreign-files.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { placeAt } from '../../../src/core/cluster/directory/find-cluster.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 const NETWORK = { network: { listen: ADDRESS, advertise: ADDRESS } };
@@ -57,8 +59,9 @@ function project() {
       mkdirSync(dirname(path(name)), { recursive: true });
       writeFileSync(path(name), text);
     },
-    init: (more = {}) => initCluster({ directory, nodeCount: 1, mode: 'new', ...more }),
-    destroy: () => destroyCluster(findCluster({ directory })),
+    init: (more = {}) =>
+      initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new', ...more }),
+    destroy: () => destroyCluster(findCluster({ features: CLUSTER_FEATURES, directory })),
     files: () =>
       readdirSync(directory, { recursive: true, encoding: 'utf8' })
         .filter((name) => !lstatSync(path(name)).isDirectory())
@@ -221,7 +224,12 @@ it("destroy keeps a socket at which another program's server listens", async () 
 it('--force moves a committed rescue aside, so that no start completes it', async () => {
   const { init, write, path, files } = project();
   await init();
-  await initCluster({ directory: path('data/rescue/new'), nodeCount: 1, mode: 'new' });
+  await initCluster({
+    features: CLUSTER_FEATURES,
+    directory: path('data/rescue/new'),
+    nodeCount: 1,
+    mode: 'new',
+  });
   write('data/rescue/committed.json', '{"aside":"data.old","data":[],"files":[]}');
   write('data/rescue/notes.txt', 'mine');
   const { movedTo } = await init({ mode: 'replace' });
@@ -236,7 +244,7 @@ it("run takes the group's write bit from a shared run/, and from the cluster's o
   await init();
   write('run/app.pid', '1');
   execFileSync('chmod', ['-R', 'g+rwX', directory]);
-  removeGroupAccess(directory);
+  removeGroupAccess(directory, CLUSTER_FEATURES);
   const names = ['run', 'run/app.pid', 'data', 'data/node1/log', 'config/node1.toml'];
   const groupBits = names.map((name) => (statSync(path(name)).mode >> 3) & 7);
   expect(groupBits).toEqual([5, 6, 0, 0, 0]);
@@ -250,9 +258,9 @@ describe('the ignore files', () => {
     const hides = () =>
       ['.gitignore', '.dockerignore'].map((name) => /^\/tls\/ca\.pem$/m.test(read(name)));
     expect(hides()).toEqual([false, false]);
-    expect(findHiddenFiles({ directory })).toEqual(['logs/redis.log']);
+    expect(findHiddenFiles(placeAt(directory, CLUSTER_FEATURES))).toEqual(['logs/redis.log']);
     renameSync(path('tls/ca.pem'), path('tls/db.pem'));
-    refreshIgnoreFiles({ directory });
+    refreshIgnoreFiles(placeAt(directory, CLUSTER_FEATURES));
     expect(hides()).toEqual([true, true]);
   });
 

@@ -22,6 +22,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { destroyCluster, openCluster, type LocalCluster } from '../../../src/core/cluster/index.ts';
 import { prepareSocketDirectory } from '../../../src/core/cluster/directory/socket-directory.ts';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 let runtimeDirectory: string;
 let fake: FakeCluster;
@@ -49,7 +50,11 @@ async function prepare(cluster = fake.cluster, isAnyNodeRunning = false): Promis
 }
 
 function findAt(directory: string): LocalCluster {
-  return openCluster({ workingDirectory: directory, environment: fake.environment });
+  return openCluster({
+    features: CLUSTER_FEATURES,
+    workingDirectory: directory,
+    environment: fake.environment,
+  });
 }
 
 /** As `cp -r` does. */
@@ -67,7 +72,11 @@ describe('the short directory for sockets', () => {
     expect(path.startsWith('/tmp/omnikv-')).toBe(true);
     expect(lstatSync(layout.socketDirectory).mode & 0o777).toBe(0o700);
     const elsewhere = { temporaryDirectory: '/nowhere' };
-    const found = openCluster({ workingDirectory: fake.directory, environment: elsewhere });
+    const found = openCluster({
+      features: CLUSTER_FEATURES,
+      workingDirectory: fake.directory,
+      environment: elsewhere,
+    });
     expect(found.layout.socketPath(1)).toBe(path);
   });
 

@@ -20,7 +20,7 @@ import type { ProcessIdentity } from '../../base/platform/ports/processes.ts';
 import { findProgram, type OwnProgram } from '../../base/platform/programs/own-programs.ts';
 import { ensureDirectory, writing } from '../directory/cluster-files.ts';
 import { renewIdentity } from '../directory/cluster-identity.ts';
-import type { Cluster, Place } from '../directory/find-cluster.ts';
+import type { Cluster, Place } from '../directory/cluster-handle.ts';
 import { requireNames } from '../directory/own-files.ts';
 import { signalProcess, waitUntilGone } from '../processes/node-process.ts';
 import { loadSpawner, type Detached, type Spawner } from '../processes/spawn-detached.ts';
@@ -112,13 +112,14 @@ interface SpawnOptions {
 }
 
 export function spawnCompanion(
-  { layout, fileSystem, pids }: Cluster,
+  cluster: Cluster,
   kind: CompanionKind,
   { program, spawn, isSupervised }: SpawnOptions,
 ): Detached {
+  const { layout, fileSystem, pids } = cluster;
   requireOwner(layout, pids);
-  requireNames({ layout, fileSystem }, kind.names(layout));
-  if (!isSupervised) renewIdentity({ layout, fileSystem });
+  requireNames(cluster, kind.names(layout));
+  if (!isSupervised) renewIdentity(cluster);
   ensureDirectory(fileSystem, layout.logDirectory);
   const logFile = kind.logFile(layout);
   const output = writing(logFile, () => openSync(logFile, 'a', 0o600));

@@ -12,7 +12,7 @@ import { COMPANION_KILL_MS, COMPANION_STOP_MS } from '../../base/limits.ts';
 import { realClock, realScheduler, sleep } from '../../base/platform/node/real-time.ts';
 import type { Logger } from '../../base/platform/ports/index.ts';
 import { findProgram } from '../../base/platform/programs/own-programs.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { spawnWithoutExeca, type Detached } from '../processes/spawn-detached.ts';
 import { awaitReady, spawnCompanion, type CompanionKind } from './companion-process.ts';
 

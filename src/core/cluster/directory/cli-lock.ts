@@ -21,7 +21,7 @@ import {
   writeFileAtomically,
 } from './cluster-files.ts';
 import { requireSeparate } from './cluster-identity.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster, Place } from './cluster-handle.ts';
 import { listEntries, writerOf } from './own-files.ts';
 import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
 import { otherOwnerOf, requireOwner } from '../../base/platform/node/ownership.ts';
@@ -33,7 +33,7 @@ const LOCK_WAIT_MS = 5_000;
 const LOCK_POLL_MS = 25;
 const SHOW_WAIT_AFTER_MS = 300;
 
-type LockedCluster = Pick<Cluster, 'layout' | 'fileSystem' | 'pids'>;
+type LockedCluster = Place & Pick<Cluster, 'pids'>;
 
 export interface CliLockOptions {
   /** How long to wait for a holder that is still alive. */

@@ -3,19 +3,14 @@
  * and the members that were last seen. All clients of one `ClusterLocation` share a book.
  */
 
-import { readCredentials } from '../../../features/hosts/certificates/credentials.ts';
 import { AddressBook, type MemberList } from '../../client/dispatch/address-book.ts';
 import type { ClusterLayout } from '../../config/cluster-layout.ts';
 import { formatEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import type { Credentials } from '../../transport/credentials.ts';
 import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file-system.ts';
-import {
-  isRemote,
-  type Cluster,
-  type ClusterLocation,
-  type RemoteCluster,
-} from './find-cluster.ts';
+import { isRemote, loadCredentials } from './find-cluster.ts';
+import type { Cluster, ClusterLocation, RemoteCluster, ClusterFeature } from './cluster-handle.ts';
 import { readKnownMembers, readStoredMembers, writeKnownMembers } from './known-members.ts';
 
 /** The keys are parts that the copies of a `ClusterLocation` share. */
@@ -28,8 +23,9 @@ export function addressBookOf(location: ClusterLocation): AddressBook {
   return book;
 }
 
-function guestBook({ clusterId, seeds, credentialsPath, layout }: RemoteCluster): AddressBook {
-  const read = credentialsReader();
+function guestBook(cluster: RemoteCluster): AddressBook {
+  const { clusterId, seeds, credentialsPath, layout } = cluster;
+  const read = credentialsReader(cluster.features);
   return new AddressBook({
     seeds,
     known: layout && readKnownMembers(layout, clusterId),
@@ -42,7 +38,7 @@ function guestBook({ clusterId, seeds, credentialsPath, layout }: RemoteCluster)
 /** A command on a node's host presents that node's certificate, which has admin rights. */
 function hostBook(cluster: Cluster): AddressBook {
   const { layout } = cluster;
-  const read = credentialsReader();
+  const read = credentialsReader(cluster.features);
   const holders = () => cluster.pids.filter((pid) => hasCredentials(layout, pid));
   // The certificate of a removed node is rejected, so prefer one of a member.
   const isListed = (pid: number) => book.members.some((member) => member.pid === pid);
@@ -61,15 +57,15 @@ function hostBook(cluster: Cluster): AddressBook {
     // A stopped node does not learn of its removal, so the stored members may still list it.
     spareCredentials: () => {
       const others = holders().filter((pid) => pid !== preferred());
-      return others.flatMap((pid) => credentialsIfValid(layout, pid) ?? []);
+      return others.flatMap((pid) => credentialsIfValid(cluster, pid) ?? []);
     },
   });
   return book;
 }
 
-function credentialsIfValid(layout: ClusterLayout, pid: number): Credentials | undefined {
+function credentialsIfValid({ layout, features }: Cluster, pid: number): Credentials | undefined {
   try {
-    return readCredentials(layout.nodeCredentialsFile(pid), layout.authorityFile);
+    return loadCredentials(features, layout.nodeCredentialsFile(pid), layout.authorityFile);
   } catch (error) {
     if (error instanceof OmnikvError) return undefined;
     throw error;
@@ -80,13 +76,13 @@ function hasCredentials(layout: ClusterLayout, pid: number): boolean {
   return fileVersionOf(layout.nodeCredentialsFile(pid)) !== undefined;
 }
 
-/** Returns a `readCredentials` that parses again only after the file was replaced or changed. */
-function credentialsReader(): typeof readCredentials {
+/** Returns a `loadCredentials` that parses again only after the file was replaced or changed. */
+function credentialsReader(features: readonly ClusterFeature[]) {
   let last: { readonly fileVersion: string; readonly credentials: Credentials } | undefined;
-  return (path, authorityPath) => {
+  return (path: string, authorityPath?: string): Credentials => {
     const fileVersion = `${fileVersionOf(path)} ${authorityPath && fileVersionOf(authorityPath)}`;
     if (last?.fileVersion !== fileVersion)
-      last = { fileVersion, credentials: readCredentials(path, authorityPath) };
+      last = { fileVersion, credentials: loadCredentials(features, path, authorityPath) };
     return last.credentials;
   };
 }

@@ -23,7 +23,8 @@ import { otherOwnerOf } from '../../base/platform/node/ownership.ts';
 import type { ProcessIdentity } from '../../base/platform/ports/processes.ts';
 import { systemKind } from '../../base/platform/system.ts';
 import { removeIfThere, textOf, writeFileAtomically } from './cluster-files.ts';
-import { holdsCluster, type Place } from './find-cluster.ts';
+import { holdsCluster } from './find-cluster.ts';
+import type { Place } from './cluster-handle.ts';
 import { realPathOf } from './ignore-files.ts';
 import { ownerOf } from './own-files.ts';
 

@@ -3,7 +3,8 @@
 import type { ClusterNetwork } from '../../admin/nodes/managed-cluster.ts';
 import { membershipOf, type Membership } from '../../base/membership.ts';
 import { addressBookOf } from './cluster-addresses.ts';
-import { isRemote, type ClusterLocation } from './find-cluster.ts';
+import { isRemote } from './find-cluster.ts';
+import type { ClusterLocation } from './cluster-handle.ts';
 
 export function networkOf(location: ClusterLocation): ClusterNetwork {
   const book = addressBookOf(location);

@@ -11,7 +11,7 @@ import type { ClusterLayout } from '../../config/cluster-layout.ts';
 import type { ProcessIdentity } from '../../base/platform/ports/processes.ts';
 import { readIfThere, writeFileAtomically } from './cluster-files.ts';
 import { mayBeAlive } from './cluster-identity.ts';
-import type { Cluster, Place } from './find-cluster.ts';
+import type { Cluster, Place } from './cluster-handle.ts';
 import { otherLayoutsOf } from './shared-run.ts';
 
 export function writeRecord({ layout, fileSystem }: Place, path: string, record: object): void {

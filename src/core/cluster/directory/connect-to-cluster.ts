@@ -2,7 +2,7 @@
 
 import type { Client, HandleOptions } from '../../client/index.ts';
 import { addressBookOf } from './cluster-addresses.ts';
-import type { ClusterLocation } from './find-cluster.ts';
+import type { ClusterLocation } from './cluster-handle.ts';
 
 export async function connectToCluster(
   cluster: ClusterLocation,

@@ -7,7 +7,7 @@
  */
 
 import type { NodeConfig } from '../../config/node-config.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './cluster-handle.ts';
 
 interface CacheEntry {
   readonly fileVersion: string;

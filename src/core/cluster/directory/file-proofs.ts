@@ -1,5 +1,5 @@
 /**
- * The proofs that the table in `own-files.ts` demands of a file with one of omnikv's names (S15).
+ * The proofs that the rules of `own-files.ts` and of the features demand of a file with one of omnikv's names (S15).
  *
  * A proof is the file's content, or a record. A record is another file that is omnikv's by its content,
  * and that omnikv writes only after it has found the name free. Records keep a damaged file the
@@ -21,13 +21,7 @@ import {
 import { DISK_FOLDER } from '../../base/disk-folder.ts';
 import { attempt } from '../../base/errors.ts';
 import { decodeLeniently } from '../../base/text/decode.ts';
-import {
-  describeCertificates,
-  isAdoptedKey,
-  isRotationFile,
-} from '../../../features/hosts/certificates/index.ts';
-import { BACKUP_KEYS, REDIS_KEYS } from '../../config/settings-keys.ts';
-import type { Place } from './find-cluster.ts';
+import type { ClusterLayout } from '../../config/cluster-layout.ts';
 
 /**
  * omnikv may change an `own` path in any way, and a `foreign` one in none. It may keep using a `shared`
@@ -38,20 +32,45 @@ export type Owner = 'own' | 'shared' | 'foreign';
 /** `name` is relative to the cluster directory. `pid` is 0 unless the name refers to a node. */
 export type Proof = (evidence: Evidence, name: string, pid: number) => Owner;
 
+/**
+ * - `cluster`: identifies the cluster or holds its data. `--force` moves it aside.
+ * - `settings`: configures the gateway or the backup, and outlives `--force`.
+ * - `runtime`: is worth nothing without the cluster.
+ * - `rescue`: is staged by a rescue, and may be the only copy of the data.
+ * - `setAside`: was moved aside earlier, and is never moved or removed again.
+ */
+export type Role = 'cluster' | 'settings' | 'runtime' | 'rescue' | 'setAside';
+
+export interface FileRule {
+  /** Matches a whole path relative to the cluster directory. The group `pid` names a node. */
+  readonly pattern: RegExp;
+  readonly role: Role;
+  readonly proof: Proof;
+}
+
+/** Each name is a regular expression for a whole path, in which a dot stands only for itself. */
+export function fileRules(
+  rows: readonly (readonly [name: string, role: Role, proof: Proof])[],
+): readonly FileRule[] {
+  return rows.map(([name, role, proof]) => {
+    return { pattern: new RegExp(`^${name.replaceAll('.', '\\.')}$`), role, proof };
+  });
+}
+
 /** Every proof is decided by the start of a file, however large the file is. */
 const HEAD_BYTES = 64 * 1024;
 /** An emptied file, or one that a power cut has filled with zeros. */
 const BLANK = /^[\s\0]*$/;
-const LOG_LINE = /^\{"time":"[^"]+","level":"\w+","event":"/;
+export const LOG_LINE = /^\{"time":"[^"]+","level":"\w+","event":"/;
 const IDENTITY_MAGIC = 'OMNIKVID';
 const SEGMENT = /^[0-9a-f]{16}-[0-9a-f]{16}\.seg$/;
 
 /** Reads each file of a directory at most once. Whatever cannot be read proves nothing. */
 export class Evidence {
-  readonly #layout: Place['layout'];
+  readonly #layout: ClusterLayout;
   readonly #heads = new Map<string, string | undefined>();
 
-  constructor({ layout }: Place) {
+  constructor(layout: ClusterLayout) {
     this.#layout = layout;
   }
 
@@ -117,14 +136,14 @@ function readHead(path: string): string | undefined {
   }
 }
 
-function ownIf(isOwn: boolean): Owner {
+export function ownIf(isOwn: boolean): Owner {
   return isOwn ? 'own' : 'foreign';
 }
 
 /** `destroy` renames the marker first, and removes it last. */
 const MARKERS = ['config/cluster.toml', 'config/cluster.toml.destroyed'];
 
-function isMarker(evidence: Evidence, name: string): boolean {
+export function isMarker(evidence: Evidence, name: string): boolean {
   const signs = /^# This file ma\w+ the directory above|cluster_id\s*=\s*["'][0-9a-f]{32}["']/m;
   return evidence.matches(name, signs);
 }
@@ -166,15 +185,15 @@ function hasNode(evidence: Evidence, pid: number): boolean {
   return isNodeSettings(evidence, pid) || isNodeData(evidence, `data/node${pid}`);
 }
 
-function hasNodes(evidence: Evidence): boolean {
+export function hasNodes(evidence: Evidence): boolean {
   return evidence.pids.some((pid) => hasNode(evidence, pid));
 }
 
-function hasMarker(evidence: Evidence): boolean {
+export function hasMarker(evidence: Evidence): boolean {
   return MARKERS.some((name) => isMarker(evidence, name));
 }
 
-function isGuest(evidence: Evidence): boolean {
+export function isGuest(evidence: Evidence): boolean {
   return MARKERS.some((name) => evidence.matches(name, /^# .* as a client of an omnikv cluster/m));
 }
 
@@ -199,29 +218,15 @@ function keysIn(evidence: Evidence, name: string): readonly string[] | undefined
 }
 
 /** A generated file keeps its first comment through most edits. One written by hand has only our keys. */
-function isSettings(evidence: Evidence, name: string, known: readonly string[]): boolean {
+export function isSettings(evidence: Evidence, name: string, known: readonly string[]): boolean {
   const isByHand = keysIn(evidence, name)?.every((key) => known.includes(key)) === true;
   return isByHand || evidence.matches(name, /# While this file exists, `omnikv start`/);
-}
-
-function hasGateway(evidence: Evidence): boolean {
-  return (
-    isSettings(evidence, 'config/redis.toml', REDIS_KEYS) ||
-    evidence.matches('logs/redis.log', LOG_LINE)
-  );
-}
-
-function hasArchiver(evidence: Evidence): boolean {
-  return (
-    isSettings(evidence, 'config/backup.toml', BACKUP_KEYS) ||
-    evidence.matches('logs/backup.log', LOG_LINE)
-  );
 }
 
 type HasRecord = (evidence: Evidence, pid: number) => boolean;
 
 /** Creates proofs for the small files that only omnikv edits. */
-function byContentOr(hasRecord: HasRecord): (content: RegExp) => Proof {
+export function byContentOr(hasRecord: HasRecord): (content: RegExp) => Proof {
   return (content) => (evidence, name, pid) =>
     ownIf(
       evidence.matches(name, content) ||
@@ -235,7 +240,7 @@ function byContentOr(hasRecord: HasRecord): (content: RegExp) => Proof {
  * the right name, which then begins with the lines of another program. With `isReserved`, the record
  * suffices, because the name was checked before the record was written.
  */
-function logOf(hasRecord: HasRecord, isReserved = false): Proof {
+export function logOf(hasRecord: HasRecord, isReserved = false): Proof {
   return (evidence, name, pid) => {
     const isRecorded = !evidence.isFolder(name) && hasRecord(evidence, pid);
     const isBlank = evidence.matches(name, BLANK);
@@ -248,89 +253,12 @@ function logOf(hasRecord: HasRecord, isReserved = false): Proof {
   };
 }
 
-function certificatesIn(evidence: Evidence, name: string) {
-  return describeCertificates(evidence.head(name) ?? '');
-}
-
-/** A node has a certificate only if its cluster has an authority. */
-function hasNodeCertificate(evidence: Evidence): boolean {
-  return evidence.pids.some((pid) => certificatesIn(evidence, `data/node${pid}/node.pem`).hasOwn);
-}
-
-function hasAuthority(evidence: Evidence): boolean {
-  const { hasOwn, hasForeign } = certificatesIn(evidence, 'tls/ca.pem');
-  return hasOwn || (!hasForeign && hasNodeCertificate(evidence));
-}
-
-function authorityKey(evidence: Evidence, name: string): Owner {
-  const key = evidence.head(name);
-  if (key !== undefined && key === evidence.head('tls/ca-omnikv-draft.key')) return 'own';
-  if (!hasAuthority(evidence)) return 'foreign';
-  const read = (each: string) => evidence.head(`tls/${each}`);
-  const isAdopted = isAdoptedKey(key ?? '', evidence.list('tls') ?? [], read);
-  return isAdopted ? 'shared' : 'own';
-}
-
-/** An application may have stored a credential of omnikv under this name, for use with a URL. */
-function clientCredential(evidence: Evidence, name: string): Owner {
-  const { hasOwn, hasForeign } = certificatesIn(evidence, name);
-  if (!hasOwn) return ownIf(!hasForeign && isGuest(evidence));
-  const isClient = hasMarker(evidence) && !hasNodes(evidence) && !hasAuthority(evidence);
-  return isClient || isGuest(evidence) ? 'own' : 'shared';
-}
-
-function password(evidence: Evidence, name: string): Owner {
-  const setting = /^\s*password_file\s*=.*config\/gateway\.password["']/m;
-  if (hasGateway(evidence) && evidence.matches('config/redis.toml', setting)) return 'own';
-  // A command may have died between writing the password and the setting.
-  return evidence.matches(name, /^[0-9a-f]{32}\n$/) ? 'shared' : 'foreign';
-}
-
 /** A socket has no content, so the caller that removes one must check that no server answers there. */
 function socket(evidence: Evidence, name: string): Owner {
   if (!evidence.isLink(name))
     return ownIf(evidence.status(name)?.isSocket() === true || evidence.matches(name, BLANK));
   const target = attempt(() => readlinkSync(evidence.pathOf(name))) ?? '';
   return ownIf(/\/omnikv-[0-9a-f]{16}\/[^/]+$/.test(target));
-}
-
-/** The suffix of a file or a data directory that is still being written. */
-const TEMPORARY = /(?:\.[0-9a-f]+)?\.tmp$/;
-
-/** Whether a file of this name in `config/` or `tls/` is staged or set aside with a node's data. */
-export function isSettingsCopy(name: string): boolean {
-  const names =
-    /^(?:cluster\.toml(?:\.origin)?|node\d+\.toml|ca\.(?:pem|key)|ca-omnikv-draft\.key)$/;
-  return names.test(name) || isRotationFile(name);
-}
-
-/**
- * Whether the folder holds all or part of a cluster that has never run, and nothing else. `data/rescue/`
- * is an obvious place for a recovered disk, which a rescue must not take for its own leftovers.
- */
-function isStaged(evidence: Evidence, name: string): boolean {
-  // A staged node is behind a link if its predecessor is.
-  const isFolder = (folder: string): boolean =>
-    evidence.isFolder(folder) && (!evidence.isLink(folder) || /\/node\d+(?:\.next)?$/.test(folder));
-  const holdsOnly = (folder: string, isOwn: (each: string, path: string) => boolean): boolean =>
-    isFolder(folder) &&
-    evidence.list(folder)?.every((each) => {
-      return each === '.gitignore' || isOwn(each.replace(TEMPORARY, ''), `${folder}/${each}`);
-    }) === true;
-  // A command may have died after it removed the folder on the node's disk, and before its link.
-  const isLostNode = (link: string): boolean =>
-    !evidence.exists(link) &&
-    /\/node\d+-[0-9a-f]{8}$/.test(attempt(() => readlinkSync(evidence.pathOf(link))) ?? '');
-  // Only a node that runs writes its clock, or a file in `logs/`.
-  const isNewNode = (each: string, folder: string): boolean =>
-    /^node\d+(?:\.next)?$/.test(each) &&
-    (isLostNode(folder) || holdsOnly(folder, (inner) => inner !== 'CLOCK'));
-  return holdsOnly(name, (each, folder) => {
-    if (each === 'config' || each === 'tls') return holdsOnly(folder, isSettingsCopy);
-    if (each === 'data') return holdsOnly(folder, isNewNode);
-    if (each === 'run') return isFolder(folder);
-    return each === 'logs' && holdsOnly(folder, () => false);
-  });
 }
 
 const content = byContentOr(() => false);
@@ -360,26 +288,5 @@ export const PROOFS = {
     ownIf(isNodeData(evidence, name) || isDataShell(evidence, name)),
   nodeFile: byContentOr(hasNode),
   nodeLog: logOf(hasNode, true),
-
-  gatewaySettings: (evidence, name) => ownIf(isSettings(evidence, name, REDIS_KEYS)),
-  gatewayFile: byContentOr(hasGateway),
-  gatewayLog: logOf(hasGateway),
-  gatewayOutput: logOf(hasGateway, true),
-  password,
   socket,
-
-  backupSettings: (evidence, name) => ownIf(isSettings(evidence, name, BACKUP_KEYS)),
-  archiverFile: byContentOr(hasArchiver),
-  archiverLog: logOf(hasArchiver),
-  archiverOutput: logOf(hasArchiver, true),
-
-  authority: (evidence: Evidence) => ownIf(hasAuthority(evidence)),
-  authorityKey,
-  rotationFile: (evidence: Evidence) => ownIf(hasAuthority(evidence)),
-  clientCredential,
-
-  rescueMarker: byContentOr((evidence) =>
-    isMarker(evidence, 'data/rescue/new/config/cluster.toml'),
-  )(/^\{"aside":/),
-  stagedFolder: (evidence, name) => ownIf(isStaged(evidence, name)),
 } satisfies Record<string, Proof | ((content: RegExp) => Proof)>;

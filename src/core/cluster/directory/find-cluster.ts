@@ -10,7 +10,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 import { advice, omnikv } from '../../base/advice/index.ts';
 import type { Identity } from '../../base/identity.ts';
-import { readCredentials } from '../../../features/hosts/certificates/credentials.ts';
+import type { Credentials } from '../../transport/credentials.ts';
 import { parseClusterUrl } from '../../base/cluster-url.ts';
 import { parseSeeds, readClusterConfig } from '../../config/cluster-config.ts';
 import { ClusterLayout } from '../../config/cluster-layout.ts';
@@ -18,7 +18,7 @@ import {
   readDirectoryLinks,
   type DirectoryLinks,
 } from '../../base/platform/node/directory-links.ts';
-import { formatEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
+import { formatEndpoint } from '../../base/endpoint.ts';
 import { attempt, hasCode, OmnikvError, type ErrorId } from '../../base/errors.ts';
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import type { FileSystem } from '../../base/platform/ports/index.ts';
@@ -26,62 +26,43 @@ import { socketSurroundings, workingDirectory } from '../../base/platform/surrou
 import { requireSystem } from '../../base/platform/system.ts';
 import { reading } from './cluster-files.ts';
 import { homeOf } from './cluster-home.ts';
-
-/** The parts of the process's environment that affect a cluster. */
-export interface ClusterEnvironment {
-  /** `$XDG_RUNTIME_DIR`, if it is set. */
-  readonly runtimeDirectory?: string | undefined;
-  /** `os.tmpdir()`. */
-  readonly temporaryDirectory: string;
-  /** The program that a node runs; default: the server of this package. */
-  readonly serverEntry?: string | undefined;
-  /** Default: the platform of the current process. */
-  readonly platform?: string | undefined;
-}
-
-export interface Cluster {
-  readonly layout: ClusterLayout;
-  /** 32 hex digits. */
-  readonly clusterId: string;
-  /**
-   * The nodes in this directory, ascending: those with a configuration file, and those that have
-   * lost it but still have data and a log file. Other members may be on other hosts.
-   */
-  readonly pids: readonly number[];
-  readonly environment: ClusterEnvironment;
-  readonly fileSystem: FileSystem;
-}
-
-/** A cluster directory, which may be half created or half removed. */
-export type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
-
-/**
- * A cluster without a node here. It is named by a URL or by a guest directory, which holds only
- * seed addresses and credentials.
- */
-export interface RemoteCluster {
-  readonly isRemote: true;
-  readonly clusterId: string;
-  readonly seeds: readonly TcpEndpoint[];
-  /** An absolute path. */
-  readonly credentialsPath: string;
-  /** The guest directory; undefined if a URL named the cluster. */
-  readonly layout: ClusterLayout | undefined;
-  readonly url?: string;
-}
-
-export type ClusterLocation = Cluster | RemoteCluster;
+import type {
+  Cluster,
+  ClusterEnvironment,
+  ClusterFeature,
+  ClusterLocation,
+  Place,
+  RemoteCluster,
+} from './cluster-handle.ts';
 
 export function isRemote(location: ClusterLocation): location is RemoteCluster {
   return 'isRemote' in location;
 }
 
+/** The directory need not exist. */
+export function placeAt(directory: string, features: readonly ClusterFeature[]): Place {
+  const fileSystem = nodeFileSystem;
+  return { layout: new ClusterLayout({ directory, fileSystem }), fileSystem, features };
+}
+
+/** Reads `path`, and more authorities from `authorityPath`. Throws `OMNIKV_NO_CREDENTIALS`. */
+export function loadCredentials(
+  features: readonly ClusterFeature[],
+  path: string,
+  authorityPath?: string,
+): Credentials {
+  const read = features.find((feature) => feature.readCredentials)?.readCredentials;
+  if (read !== undefined) return read(path, authorityPath);
+  throw new OmnikvError('OMNIKV_NO_CREDENTIALS', `cannot use ${path}: this build has no TLS`);
+}
+
 /** Reads what the credential of a guest directory or a URL says about its holder. */
-export function identityOf({ credentialsPath }: RemoteCluster): Identity {
-  return readCredentials(credentialsPath).identity;
+export function identityOf({ features, credentialsPath }: RemoteCluster): Identity {
+  return loadCredentials(features, credentialsPath).identity;
 }
 
 export interface FindClusterOptions {
+  readonly features: readonly ClusterFeature[];
   /** What the links of `directory` led to when a long-running process was started there. */
   readonly links?: DirectoryLinks | undefined;
   /** This and `environment` default to those of the current process. */
@@ -135,11 +116,11 @@ export function findCluster(options: FindClusterOptions): Cluster {
  * URL `OMNIKV_USAGE` or `OMNIKV_NO_CREDENTIALS`.
  */
 export function locateCluster(options: FindClusterOptions): ClusterLocation {
-  if (options.url !== undefined) return clusterAt(options.url, options.workingDirectory);
+  if (options.url !== undefined) return clusterAt(options.url, options);
   const environment: ClusterEnvironment = options.environment ?? socketSurroundings();
   requireSystem(environment.platform);
   const fileSystem = nodeFileSystem;
-  const { links } = options;
+  const { links, features } = options;
   // A directory whose links are known may be gone.
   const directory = (links && options.directory) ?? findDirectory(options, fileSystem);
   const layout = new ClusterLayout({ directory, fileSystem, links });
@@ -153,7 +134,7 @@ export function locateCluster(options: FindClusterOptions): ClusterLocation {
   if (pids.length === 0 && seeds !== undefined && !wasHost()) {
     const endpoints = parseSeeds(seeds, layout.clusterFile);
     const credentialsPath = layout.clientCredentialsFile;
-    return { isRemote: true, clusterId, seeds: endpoints, credentialsPath, layout };
+    return { isRemote: true, clusterId, seeds: endpoints, credentialsPath, layout, features };
   }
   if (pids.length === 0) {
     const message = `${layout.configDirectory} contains no node configuration (node1.toml …)`;
@@ -161,7 +142,7 @@ export function locateCluster(options: FindClusterOptions): ClusterLocation {
       suggestions: [advice`Put the files back, or: ${omnikv`init --nodes 3 --force`}`],
     });
   }
-  return withCurrentPids({ layout, clusterId, pids, environment, fileSystem });
+  return withCurrentPids({ layout, clusterId, pids, environment, fileSystem, features });
 }
 
 /** Returns the cluster for a process that must outlive the directory, if that only links to the files (S12). */
@@ -172,14 +153,18 @@ export function withResolvedLinks(location: ClusterLocation): ClusterLocation {
   if (directory === undefined) return location;
   const environment = isRemote(location) ? undefined : location.environment;
   const links = readDirectoryLinks(directory);
-  return links.size === 0 ? location : locateCluster({ directory, environment, links });
+  if (links.size === 0) return location;
+  return locateCluster({ directory, environment, links, features: location.features });
 }
 
-function clusterAt(url: string, from: string | undefined): RemoteCluster {
+function clusterAt(
+  url: string,
+  { features, workingDirectory: from }: FindClusterOptions,
+): RemoteCluster {
   const { seeds, credentialsPath: path } = parseClusterUrl(url);
   const credentialsPath = isAbsolute(path) ? path : resolve(from ?? workingDirectory(), path);
-  const { clusterId } = readCredentials(credentialsPath).identity;
-  return { isRemote: true, clusterId, seeds, credentialsPath, layout: undefined, url };
+  const { clusterId } = loadCredentials(features, credentialsPath).identity;
+  return { isRemote: true, clusterId, seeds, credentialsPath, layout: undefined, url, features };
 }
 
 /** Makes `pids` read the directory on each access, because nodes can be added or removed. */

@@ -19,13 +19,13 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import { attempt } from '../../base/errors.ts';
 import { packagePath } from '../../base/package-path.ts';
-import { ClusterLayout } from '../../config/cluster-layout.ts';
-import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file-system.ts';
 import { isLink, namesIn, removeIfEmpty, textOf } from './cluster-files.ts';
 import { isNested } from './cluster-home.ts';
 import { FOLDERS, listEntries, ownerOf } from './own-files.ts';
+import type { ClusterFeature, Place } from './cluster-handle.ts';
+import { placeAt } from './find-cluster.ts';
 
-type Place = Pick<ClusterLayout, 'directory'>;
+type Features = readonly ClusterFeature[];
 type Section = readonly [heading: string, ...patterns: string[]];
 /** Whether the cluster directory's `.gitignore` has the whole template, or only `IN_PROJECT`. */
 type Form = 'full' | 'short';
@@ -59,13 +59,14 @@ export function isIgnoreFile(name: string): boolean {
   return ['.gitignore', '.npmignore', '.yarnignore'].includes(name);
 }
 
-export function writeIgnoreFiles({ directory }: Place): void {
-  hideCluster(directory, formOf(directory) ?? (isProjectFile(directory) ? 'short' : 'full'));
+export function writeIgnoreFiles({ layout: { directory }, features }: Place): void {
+  const form = formOf(directory) ?? (isProjectFile(directory) ? 'short' : 'full');
+  appendAll(forCluster(directory, form), features);
 }
 
 /** Covers the tools that a project has begun to use, and the patterns that a release has added. */
-export function refreshIgnoreFiles({ directory }: Place): string[] {
-  return hideCluster(directory, formOf(directory));
+export function refreshIgnoreFiles({ layout: { directory }, features }: Place): string[] {
+  return appendAll(forCluster(directory, formOf(directory)), features);
 }
 
 /** Undefined if the file has neither heading. A user who has removed it has chosen to do without the patterns. */
@@ -82,12 +83,12 @@ function isProjectFile(directory: string): boolean {
   return isInProject || fs.existsSync(join(directory, '.gitignore'));
 }
 
-function hideCluster(directory: string, form: Form | undefined): string[] {
+function forCluster(directory: string, form: Form | undefined): Addition[] {
   const [sections, gitignore] = [readSections(), join(directory, '.gitignore')];
-  if (directory.endsWith(STAGED)) return append([gitignore, sections]);
+  if (directory.endsWith(STAGED)) return [[gitignore, sections]];
   if (isNested(directory)) {
     const images = forImages(dirname(directory), [[OF_NESTED, `/${basename(directory)}`]]);
-    return [append([gitignore, [[OF_NESTED, '*']]]), ...images.map(append)].flat();
+    return [[gitignore, [[OF_NESTED, '*']]], ...images];
   }
   const own = forPackages(directory, sections).flatMap(([path, all]): Addition[] => {
     if (path !== gitignore || form === 'full') return [[path, all]];
@@ -104,18 +105,19 @@ function hideCluster(directory: string, form: Form | undefined): string[] {
     if (form === 'short' && !hasGitignore) return [created[0]!, ...existing];
     return existing.length > 0 ? existing : created;
   });
-  return [...own, ...inFolders, ...forImages(directory, sections)].flatMap(append);
+  return [...own, ...inFolders, ...forImages(directory, sections)];
 }
 
 /** Hides a key, a backup or an archive, which need not exist yet. Outside a project it changes nothing. */
-export function ignorePath(path: string): string[] {
+export function ignorePath(path: string, features: Features): string[] {
   const real = realPathOf(path);
   const nested = projectsAround(dirname(real)).find(isNested);
-  if (nested !== undefined) return refreshIgnoreFiles({ directory: nested });
+  if (nested !== undefined) return refreshIgnoreFiles(placeAt(nested, features));
   const directory = projectsAround(dirname(real)).find((each) => fs.existsSync(each));
   if (directory === undefined) return [];
   const name = relative(directory, real);
-  if (isMatched(name, listedPatterns(directory))) return refreshIgnoreFiles({ directory });
+  if (isMatched(name, listedPatterns(directory)))
+    return refreshIgnoreFiles(placeAt(directory, features));
   // One line covers the dated backups of a daily job.
   const pattern = patternOf(name).replaceAll(/\d[\d:T_-]{4,}\d/g, (date) =>
     date.replaceAll(/\d/g, '[0-9]'),
@@ -126,7 +128,7 @@ export function ignorePath(path: string): string[] {
     isInside(directory, mark),
   );
   const own = isProject ? forPackages(directory, sections) : [];
-  return [...own, ...forImages(directory, sections)].flatMap(append);
+  return appendAll([...own, ...forImages(directory, sections)], features);
 }
 
 /**
@@ -178,7 +180,7 @@ function patternOf(name: string): string {
  * stays while it hides anything, such as data that was moved aside or the keys that an undo has saved.
  * A `.dockerignore` above the directory always stays (S17).
  */
-export function removeIgnoreFiles({ directory }: Place): void {
+export function removeIgnoreFiles({ layout: { directory } }: Place): void {
   const sections = readSections();
   const inFolders = FOLDERS.flatMap((folder) =>
     namesIn(join(directory, folder)).map((name) => `${folder}/${name}`),
@@ -201,9 +203,10 @@ export function removeIgnoreFiles({ directory }: Place): void {
 }
 
 /** Returns the files of other programs that omnikv's patterns hide, relative to the directory. */
-export function findHiddenFiles({ directory }: Place): readonly string[] {
+export function findHiddenFiles(place: Place): readonly string[] {
+  const { directory } = place.layout;
   const [lines, patterns] = [linesIn(directory), listedPatterns(directory)];
-  const entries = attempt(() => listEntries(placeAt(directory))) ?? [];
+  const entries = attempt(() => listEntries(place)) ?? [];
   return entries
     // The template of the gateway's settings suggests this name for a password.
     .filter(({ name }) => name !== 'config/redis.password' && !lines.includes(`!/${name}`))
@@ -235,15 +238,11 @@ function isMatched(name: string, patterns: readonly string[]): boolean {
   });
 }
 
-function placeAt(directory: string) {
-  return { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
-}
-
 /** Whether a pattern of the ignore file at `path` names a `tls/ca.pem` that is not omnikv's. */
-function namesForeignAuthority(path: string, pattern: string): boolean {
+function namesForeignAuthority(path: string, pattern: string, features: Features): boolean {
   if (!pattern.endsWith('/ca.pem')) return false;
   const file = join(dirname(path), pattern);
-  return ownerOf(placeAt(dirname(dirname(file))), file) === 'foreign';
+  return ownerOf(placeAt(dirname(dirname(file)), features), file) === 'foreign';
 }
 
 /** Returns the path and its ancestors. The root and a shared folder such as /tmp belong to no project. */
@@ -278,13 +277,17 @@ function sectionsBelow(subdirectory: string): Section[] {
   });
 }
 
+function appendAll(additions: readonly Addition[], features: Features): string[] {
+  return additions.flatMap((addition) => append(addition, features));
+}
+
 /** Adds the sections that the file lacks, without the patterns that it lists, negates or has commented out. */
-function append([path, sections]: Addition): string[] {
+function append([path, sections]: Addition, features: Features): string[] {
   const write = () => {
     const text = fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '';
     const lines = linesOf(text);
     const mentioned = new Set(lines.map((line) => line.replace(/^[#!]\s*/, '')));
-    const isForeign = (pattern: string) => namesForeignAuthority(path, pattern);
+    const isForeign = (pattern: string) => namesForeignAuthority(path, pattern, features);
     const standIn = (each: string) => (isForeign(each) ? `# ${each} is not omnikv's file` : each);
     const added = sections.flatMap(([heading, ...patterns]) => {
       const missing = patterns.filter((each) => !mentioned.has(each)).map(standIn);

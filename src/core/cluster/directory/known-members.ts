@@ -12,7 +12,7 @@ import { nodeFileSystem as fileSystem } from '../../base/platform/node/node-file
 import { otherOwnerOf } from '../../base/platform/node/ownership.ts';
 import type { MemberAddress } from '../../store/wire/client-messages.ts';
 import { ensureDirectory, writeFileAtomically } from './cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './cluster-handle.ts';
 
 /** Returns the most recent list that a node in this directory has stored. */
 export function readStoredMembers({ layout, pids }: Cluster): MemberList | undefined {

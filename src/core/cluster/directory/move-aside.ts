@@ -36,7 +36,7 @@ import {
   writeFileAtomically,
   writing,
 } from './cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster, ClusterFiles } from './cluster-handle.ts';
 import type { Entry } from './own-files.ts';
 
 export interface Move {
@@ -131,10 +131,7 @@ export function isSetAside(path: string): boolean {
 }
 
 /** Lists all data that was ever moved aside. Only `damaged-copies.ts` deletes any. */
-export function listSetAside({
-  layout,
-  fileSystem,
-}: Pick<Cluster, 'layout' | 'fileSystem'>): readonly string[] {
+export function listSetAside({ layout, fileSystem }: ClusterFiles): readonly string[] {
   const data = placeOf(layout.dataDirectory);
   const prefix = `${basename(data)}.`;
   const beside = listIfThere(fileSystem, dirname(data)).filter(
@@ -194,7 +191,7 @@ function placeOf(path: string): string {
  * Returns an unused path on the data's file system: next to `data/`, or inside it if it is a mount
  * point.
  */
-export function freeName({ layout, fileSystem }: Cluster): string {
+export function freeName({ layout, fileSystem }: ClusterFiles): string {
   const { dataDirectory } = layout;
   const time = timeNow();
   const base = reading(dataDirectory, () => {

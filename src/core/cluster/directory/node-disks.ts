@@ -23,7 +23,7 @@ import { shellQuote } from '../../base/text.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { ensureDirectory, isLink, namesIn, removeIfEmpty, writing } from './cluster-files.ts';
 import { Evidence, isUnused } from './file-proofs.ts';
-import type { Place } from './find-cluster.ts';
+import type { Place } from './cluster-handle.ts';
 import { listEntries } from './own-files.ts';
 
 /** For each new node that needs one, the folder in which it gets a folder of its own. */
@@ -31,7 +31,7 @@ export type DiskPlan = ReadonlyMap<number, string>;
 
 /** Whether the node's folder is missing, or is an empty one that has been prepared for it. */
 export function isVacant(place: Place, pid: number): boolean {
-  const evidence = new Evidence(place);
+  const evidence = new Evidence(place.layout);
   return evidence.status(`data/node${pid}`) === undefined || isUnused(evidence, `data/node${pid}`);
 }
 

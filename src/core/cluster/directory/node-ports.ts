@@ -4,7 +4,7 @@ import { advice, omnikv } from '../../base/advice/index.ts';
 import { formatEndpoint, isWildcard, tcpEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { nodeConfigOf } from './file-cache.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster, Place } from './cluster-handle.ts';
 import { portTakerOf } from './port-taker.ts';
 
 export interface NodePort {
@@ -15,7 +15,7 @@ export interface NodePort {
 }
 
 /** Whether `omnikv run` was the last to start the node. Its flags and its container are not known here. */
-export function wasSupervised({ fileSystem, layout }: Cluster, pid: number): boolean {
+export function wasSupervised({ fileSystem, layout }: Place, pid: number): boolean {
   return fileSystem.status(layout.supervisorFile(pid)) !== undefined;
 }
 

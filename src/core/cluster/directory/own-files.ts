@@ -2,8 +2,9 @@
  * Decides which paths of a cluster directory a command may change (S15).
  *
  * An application may keep its own files in `config/`, `data/`, `logs/`, `run/` and `tls/`. A path
- * therefore belongs to the cluster only if the table below has its exact name, and if that row's proof
- * accepts it. Every command that removes, moves or replaces such a path, or changes its mode, asks here.
+ * therefore belongs to the cluster only if a rule below or of a feature has its exact name, and if that
+ * rule's proof accepts it. Every command that removes, moves or replaces such a path, or changes its mode,
+ * asks here.
  */
 
 import { join } from 'node:path';
@@ -12,19 +13,10 @@ import { nameTaken } from '../../base/name-taken.ts';
 import { FOLDERS, type ClusterLayout } from '../../config/cluster-layout.ts';
 import { crashFileOf } from '../../base/platform/node/file-logger.ts';
 import { listIfThere } from './cluster-files.ts';
-import { Evidence, PROOFS, type Owner, type Proof } from './file-proofs.ts';
-import type { Place } from './find-cluster.ts';
+import { Evidence, PROOFS, fileRules, type Owner, type Role } from './file-proofs.ts';
+import type { Place } from './cluster-handle.ts';
 
 export { FOLDERS };
-
-/**
- * - `cluster`: identifies the cluster or holds its data. `--force` moves it aside.
- * - `settings`: configures the gateway or the backup, and outlives `--force`.
- * - `runtime`: is worth nothing without the cluster.
- * - `rescue`: is staged by a rescue, and may be the only copy of the data.
- * - `setAside`: was moved aside earlier, and is never moved or removed again.
- */
-export type Role = 'cluster' | 'settings' | 'runtime' | 'rescue' | 'setAside';
 
 export interface Entry {
   readonly path: string;
@@ -37,44 +29,26 @@ export interface Entry {
   readonly pid: number | undefined;
 }
 
-type Row = readonly [name: string, role: Role, proof: Proof];
-
 const NODE = String.raw`node(?<pid>[1-9]\d{0,9})`;
-const GATEWAY = String.raw`redis(?:[1-9]\d{0,9})?`;
 
-/** Each name is a regular expression for a whole path, in which a dot stands only for itself. */
-const TABLE: readonly Row[] = [
+const RULES = fileRules([
   ['config/cluster.toml', 'cluster', PROOFS.marker],
   ['config/cluster.toml.(?:destroyed|dev|origin)', 'runtime', PROOFS.uniqueName],
   [`config/${NODE}.toml`, 'cluster', PROOFS.nodeSettings],
-  ['config/founding', 'runtime', PROOFS.empty],
-  ['config/redis.toml', 'settings', PROOFS.gatewaySettings],
-  ['config/gateway.password', 'settings', PROOFS.password],
-  ['config/backup.toml', 'settings', PROOFS.backupSettings],
-  ['config/backup.disks', 'settings', PROOFS.archiverFile(/^\{"\/[^"]*":"\//)],
 
   [`data/${NODE}`, 'cluster', PROOFS.nodeData],
   [`data/${NODE}.next`, 'runtime', PROOFS.link],
   [`data/${NODE}.tmp`, 'cluster', PROOFS.unfinishedData],
   [`data/${NODE}.members.json(?:.tmp)?`, 'cluster', PROOFS.nodeFile(/"configurationId"/)],
-  ['data/rescue/committed.json', 'rescue', PROOFS.rescueMarker],
-  ['data/rescue/(?:new|old)', 'rescue', PROOFS.stagedFolder],
   [String.raw`data/old-\d{8}T\d{6}(?:-\d+)?`, 'setAside', PROOFS.uniqueName],
 
   [`logs/${NODE}.log(?:.1|.stderr)?`, 'runtime', PROOFS.nodeLog],
-  [`logs/${GATEWAY}.log(?:.1)?`, 'runtime', PROOFS.gatewayLog],
-  [`logs/${GATEWAY}.log.stderr`, 'runtime', PROOFS.gatewayOutput],
-  ['logs/backup.log(?:.1)?', 'runtime', PROOFS.archiverLog],
-  ['logs/backup.log.stderr', 'runtime', PROOFS.archiverOutput],
 
   [`run/${NODE}(?:.spawn)?.json`, 'runtime', PROOFS.nodeFile(/"osPid"/)],
   [`run/${NODE}.failure.json`, 'runtime', PROOFS.nodeFile(/"OMNIKV_/)],
   [`run/${NODE}.supervisor.json`, 'runtime', PROOFS.nodeFile(/"hasMembers"/)],
   [`run/${NODE}.(?:starved|verify)`, 'runtime', PROOFS.empty],
-  [String.raw`run/(?:${NODE}|${GATEWAY}|probe\d+).sock`, 'runtime', PROOFS.socket],
-  [`run/${GATEWAY}.json`, 'runtime', PROOFS.gatewayFile(/"osPid"/)],
-  [`run/${GATEWAY}.report(?:.json)?`, 'runtime', PROOFS.gatewayFile(/^\{.*\} +$/)],
-  ['run/backup.state', 'runtime', PROOFS.archiverFile(/"osPid"/)],
+  [String.raw`run/(?:${NODE}|probe\d+).sock`, 'runtime', PROOFS.socket],
   ['run/cli.lock', 'runtime', PROOFS.lock],
   ['run/cli.lock.json', 'runtime', PROOFS.clusterFile(/"osPid"/)],
   ['run/links.json', 'runtime', PROOFS.clusterFile(/"faults"/)],
@@ -83,18 +57,7 @@ const TABLE: readonly Row[] = [
   ['run/members.json', 'runtime', PROOFS.knownMembers],
   ['run/dashboard.json', 'runtime', PROOFS.content(/^\{"port":|"osPid"/)],
   ['run/dashboard.writers', 'runtime', PROOFS.content(/^\[[\d,]*\]$/m)],
-
-  ['tls/ca.pem', 'cluster', PROOFS.authority],
-  ['tls/ca.key', 'cluster', PROOFS.authorityKey],
-  ['tls/(?:phase.json|ca.tmp)', 'cluster', PROOFS.rotationFile],
-  [String.raw`tls/ca-(?:\d+-[0-9a-f]{64}|omnikv-draft).key`, 'cluster', PROOFS.uniqueName],
-  ['tls/client.pem', 'cluster', PROOFS.clientCredential],
-  ['tls/join-[0-9a-f]{16}.key', 'runtime', PROOFS.uniqueName],
-];
-
-const ROWS = TABLE.map(([name, role, proof]) => {
-  return { pattern: new RegExp(`^${name.replaceAll('.', '\\.')}$`), role, proof };
-});
+]);
 
 /** An atomic write puts the id of its process into the name of its temporary file. */
 const TEMPORARY = /^((?:config|run|data\/rescue)\/.+)\.(\d+)\.tmp$/;
@@ -104,14 +67,14 @@ const TEMPORARY = /^((?:config|run|data\/rescue)\/.+)\.(\d+)\.tmp$/;
  * one of them. Each entry is examined only when its `owner` is first read.
  */
 export function listEntries(place: Place, folders: readonly string[] = FOLDERS): readonly Entry[] {
-  const evidence = new Evidence(place);
+  const evidence = new Evidence(place.layout);
   const below = (folder: string): Entry[] => {
     if (!evidence.isFolder(folder)) return [];
     const names = listIfThere(place.fileSystem, evidence.pathOf(folder));
     return names.flatMap((each) => {
       const name = `${folder}/${each}`;
       const inner = name === 'data/rescue' ? below(name) : [];
-      return inner.length > 0 ? inner : [entryOf(evidence, name)];
+      return inner.length > 0 ? inner : [entryOf(place, evidence, name)];
     });
   };
   return folders.flatMap(below);
@@ -137,10 +100,10 @@ export function listReplaced(place: Place): readonly Entry[] {
 
 /** Returns undefined if nothing is at the path, which must be inside the cluster directory. */
 export function ownerOf(place: Place, path: string): Owner | undefined {
-  const evidence = new Evidence(place);
+  const evidence = new Evidence(place.layout);
   const name = place.layout.nameOf(path);
   if (evidence.status(name) === undefined) return undefined;
-  const { owner } = entryOf(evidence, name);
+  const { owner } = entryOf(place, evidence, name);
   // A concurrent command may have removed its file before the proof could read it.
   return owner === 'foreign' && evidence.status(name) === undefined ? undefined : owner;
 }
@@ -151,10 +114,11 @@ export function writerOf({ name, role }: Entry): number | undefined {
   return role === undefined || digits === undefined ? undefined : Number(digits);
 }
 
-function entryOf(evidence: Evidence, name: string): Entry {
+function entryOf({ features }: Place, evidence: Evidence, name: string): Entry {
   const path = evidence.pathOf(name);
   const finalName = TEMPORARY.exec(name)?.[1] ?? name;
-  const row = ROWS.find(({ pattern }) => pattern.test(finalName));
+  const rules = [...RULES, ...features.flatMap(({ files }) => files ?? [])];
+  const row = rules.find(({ pattern }) => pattern.test(finalName));
   if (row === undefined) return { path, name, owner: 'foreign', role: undefined, pid: undefined };
   if (finalName !== name) {
     const role = row.role === 'rescue' ? 'rescue' : 'runtime';
@@ -182,25 +146,6 @@ export function requireNames(place: Place, paths: readonly string[]): void {
 
 export function findTaken(place: Place, paths: readonly string[]): string | undefined {
   return paths.find((path) => ownerOf(place, path) === 'foreign');
-}
-
-/** Like `requireNames`, for keys. A key that another program also uses can be neither used nor moved. */
-export function requireKeyNames(place: Place): void {
-  const { authorityFile, authorityKeyFile, directory } = place.layout;
-  const others = ['tls/phase.json', 'tls/ca.tmp'].map((name) => join(directory, name));
-  const paths = [authorityFile, authorityKeyFile, ...others];
-  const taken = paths.find((path) => (ownerOf(place, path) ?? 'own') !== 'own');
-  if (taken !== undefined) throw nameTaken(taken);
-}
-
-/** Call this before a gateway is configured. */
-export function requireGatewayNames(place: Place): void {
-  requireNames(place, [place.layout.redisConfigFile, ...gatewayNames(place.layout)]);
-}
-
-/** Call this before a backup is configured. */
-export function requireBackupNames(place: Place): void {
-  requireNames(place, [place.layout.backupConfigFile, ...archiverNames(place.layout)]);
 }
 
 /** The paths that every directory with nodes needs. Any `config/nodeN.toml` would count as a node. */
@@ -237,21 +182,7 @@ export function nodeNames(layout: ClusterLayout, pid: number): readonly string[]
   ];
 }
 
-/** The paths that a running gateway writes. */
-export function gatewayNames(layout: ClusterLayout): readonly string[] {
-  return [
-    layout.redisRunFile,
-    layout.redisReportFile,
-    join(layout.runDirectory, `${layout.gatewayName}.sock`),
-    ...withRotated(layout.redisLogFile),
-  ];
-}
-
-/** The paths that a running archiver writes. */
-export function archiverNames(layout: ClusterLayout): readonly string[] {
-  return [layout.backupRunFile, layout.backupDisksFile, ...withRotated(layout.backupLogFile)];
-}
-
-function withRotated(logFile: string): readonly string[] {
+/** A log file with its rotated copy and the file for its process's standard error. */
+export function withRotated(logFile: string): readonly string[] {
   return [logFile, `${logFile}.1`, crashFileOf(logFile)];
 }

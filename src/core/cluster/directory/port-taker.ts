@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 
 import { readIfThere } from './cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './cluster-handle.ts';
 
 /** Returns the node that an unfinished `member replace` has created to take over the ports of `old`. */
 export function portTakerOf(

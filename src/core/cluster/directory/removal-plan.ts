@@ -20,7 +20,7 @@ import {
   removeIfThere,
   writing,
 } from './cluster-files.ts';
-import type { Place } from './find-cluster.ts';
+import type { Place } from './cluster-handle.ts';
 import { isIgnoreFile, removeIgnoreFiles } from './ignore-files.ts';
 import { removeNested } from './nested-directory.ts';
 import { listEntries, listOwn, type Entry } from './own-files.ts';
@@ -124,7 +124,7 @@ export function removeAll(place: Place, plan: RemovalPlan): readonly string[] {
   for (const { link, target } of plan.links)
     if (target !== undefined && link !== layout.runDirectory) removeIfThere(fileSystem, link);
   for (const path of plan.directories) removeFolder(path);
-  removeIgnoreFiles(layout);
+  removeIgnoreFiles(place);
   removeIfThere(fileSystem, destroyedFile);
   removeFolder(layout.configDirectory);
   const inNodes = plan.directories

@@ -6,7 +6,7 @@ import { encodeSocketPointer } from '../../config/socket-pointer.ts';
 import { otherOwnerOf } from '../../base/platform/node/ownership.ts';
 import { ensureDirectory, writeFileAtomically } from './cluster-files.ts';
 import { identifyCluster, liveRunFiles } from './cluster-identity.ts';
-import type { Place } from './find-cluster.ts';
+import type { Place } from './cluster-handle.ts';
 
 export function otherLayoutsOf(place: Place): readonly ClusterLayout[] {
   const { fileSystem } = place;

@@ -19,10 +19,10 @@ import { maxSocketPathBytes } from '../../base/platform/system.ts';
 import { refusalOf, tryPrivateDirectory } from '../../base/platform/node/private-directory.ts';
 import { socketRefusal } from '../../base/platform/node/socket-probe.ts';
 import { listIfThere, removeIfEmpty, removeIfThere, writeFileAtomically } from './cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster, ClusterFiles, Place } from './cluster-handle.ts';
 import { announceSockets } from './shared-run.ts';
 
-type PlacedCluster = Pick<Cluster, 'layout' | 'environment' | 'fileSystem'>;
+type PlacedCluster = Place & Pick<Cluster, 'environment'>;
 
 /**
  * Makes sure that the sockets have a directory, and that `run/sockets` names it if it is not
@@ -49,10 +49,7 @@ export async function prepareSocketDirectory(
 }
 
 /** Removes the socket directory, unless this cluster is a copy and the original owns it. */
-export function removeSocketDirectory({
-  layout,
-  fileSystem,
-}: Pick<Cluster, 'layout' | 'fileSystem'>): void {
+export function removeSocketDirectory({ layout, fileSystem }: ClusterFiles): void {
   const pointer = readSocketPointer({ fileSystem, path: layout.socketPointerFile });
   if (pointer?.owner === undefined || !layout.isOwnRecord(pointer.owner)) return;
   const { directory } = pointer;

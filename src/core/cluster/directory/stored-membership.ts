@@ -1,6 +1,6 @@
 import { membershipOf, type Membership } from '../../base/membership.ts';
 import { nodeConfigOf, untilChanged } from './file-cache.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './cluster-handle.ts';
 
 /**
  * Derives the membership from the files alone: every node in the cluster directory counts as a

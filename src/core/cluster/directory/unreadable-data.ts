@@ -1,7 +1,7 @@
 import { OmnikvError } from '../../base/errors.ts';
 import { isShortage } from '../../base/system-error.ts';
 import { listIfThere, reading } from './cluster-files.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './cluster-handle.ts';
 
 /**
  * Returns the error if a node's data directory exists but cannot be read, as on a failed disk. Such a

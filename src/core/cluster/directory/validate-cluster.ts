@@ -10,7 +10,7 @@ import { advice, omnikv } from '../../base/advice/index.ts';
 import { adviceOf, OmnikvError } from '../../base/errors.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { differenceOf } from '../../base/membership.ts';
-import type { Cluster } from './find-cluster.ts';
+import type { Cluster } from './cluster-handle.ts';
 import { configuredPorts, portConflict } from './node-ports.ts';
 
 export interface ConfigReport {

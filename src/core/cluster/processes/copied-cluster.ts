@@ -25,7 +25,7 @@ import {
   type Ballot,
 } from '../../log/omnipaxos/model/ballot.ts';
 import type { LogVerification } from '../../log/storage/index.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { forgetRunFile, readRunFile } from './node-process.ts';
 import { membersByFiles } from '../directory/stored-membership.ts';
 import { unreadableData } from '../directory/unreadable-data.ts';

@@ -10,7 +10,7 @@ import { once } from 'node:events';
 
 import { showLogs } from '../../base/advice/index.ts';
 import { OmnikvError } from '../../base/errors.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { launchNodes, type LaunchedNode } from './launch-nodes.ts';
 import { awaitReadiness } from './readiness.ts';
 import {

@@ -14,7 +14,7 @@ import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
 import { ensureDirectory } from '../directory/cluster-files.ts';
 import { renewIdentity } from '../directory/cluster-identity.ts';
 import { checkCopy } from './copied-cluster.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import {
   inspectNodes,
   isLive,

@@ -11,12 +11,12 @@ import { formatEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { acceptsConnections } from '../../base/platform/node/socket-probe.ts';
-import { describeArchiver } from '../../../features/backup/cluster/archiver-record.ts';
 import { withCliLock } from '../directory/cli-lock.ts';
 import { reading, writeFileAtomically } from '../directory/cluster-files.ts';
 import { connectToCluster } from '../directory/connect-to-cluster.ts';
 import { nodeConfigOf } from '../directory/file-cache.ts';
-import { findCluster, type Cluster, type FindClusterOptions } from '../directory/find-cluster.ts';
+import { findCluster, type FindClusterOptions } from '../directory/find-cluster.ts';
+import type { Cluster, ClusterLocation } from '../directory/cluster-handle.ts';
 import { knownMembership, networkOf } from '../directory/cluster-network.ts';
 import { portTakerOf } from '../directory/port-taker.ts';
 import { membersByFiles } from '../directory/stored-membership.ts';
@@ -71,7 +71,7 @@ export function manage(cluster: Cluster): LocalCluster {
       return network && formatEndpoint(network.advertise);
     },
     detailsOf: (answer) => detailsOf(cluster, answer, inspected.get(answer.pid)),
-    localArchiver: () => describeArchiver(cluster),
+    ...localStateOf(cluster),
     storedMembership: async () => knownMembership(cluster) ?? (await membersByFiles(cluster)),
     readLinks,
     // The lock keeps one command from undoing what another has just written (S8).
@@ -80,6 +80,13 @@ export function manage(cluster: Cluster): LocalCluster {
         writeFileAtomically(fileSystem, path, encodeLinksFile(change(readLinks())));
       }),
   };
+}
+
+/** Collects what the features tell `status` about this directory. */
+export function localStateOf(location: ClusterLocation) {
+  return location.features
+    .map(({ localState }) => localState?.(location))
+    .reduce((all, state) => ({ ...all, ...state }), {});
 }
 
 function osPidOf(process: NodeProcess): number | undefined {

@@ -22,7 +22,7 @@ import { adviceFor } from '../../base/errors.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { crashFileOf } from '../../base/platform/node/file-logger.ts';
 import { readIfThere, writeFileAtomically } from '../directory/cluster-files.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { exitCauseOf } from './exit-cause.ts';
 import { forgetProcess, readRunFile } from './node-process.ts';
 

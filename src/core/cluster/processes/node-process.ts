@@ -22,7 +22,7 @@ import { commandAudience } from '../../base/platform/supervisor.ts';
 import { nowMs, sleep } from '../../base/platform/node/real-time.ts';
 import type { LivingProcess, ProcessIdentity } from '../../base/platform/ports/processes.ts';
 import { readIfThere, removeIfThere } from '../directory/cluster-files.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { untilChanged } from '../directory/file-cache.ts';
 import { isStartedIn, checkHolder, searchProcess } from './process-search.ts';
 

@@ -10,7 +10,7 @@ import { existsSync } from 'node:fs';
 import { OmnikvError } from '../../base/errors.ts';
 import { machine } from '../../base/platform/machine.ts';
 import type { ProcessIdentity } from '../../base/platform/ports/processes.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { unreadableData } from '../directory/unreadable-data.ts';
 import { waitUntilGone } from './node-process.ts';
 import { nodesSpawnedIn } from './process-search.ts';

@@ -9,7 +9,7 @@ import { recoverNodes } from '../../base/advice/index.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { withCliLock } from '../directory/cli-lock.ts';
 import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import {
   HUNG_DISK_ADVICE,
   inspectNode,

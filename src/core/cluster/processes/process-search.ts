@@ -14,7 +14,7 @@ import type { HeldDirectories } from '../../base/platform/ports/held-directories
 import { machine } from '../../base/platform/machine.ts';
 import type { NodeCommand, ProcessIdentity } from '../../base/platform/ports/processes.ts';
 import { namesIn } from '../directory/cluster-files.ts';
-import type { Cluster, Place } from '../directory/find-cluster.ts';
+import type { Cluster, Place } from '../directory/cluster-handle.ts';
 import { ownerOf } from '../directory/own-files.ts';
 
 export type SearchResult =

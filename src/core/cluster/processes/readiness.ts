@@ -19,7 +19,7 @@ import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.ts';
 import type { Membership } from '../../base/membership.ts';
 import type { NodeStatus } from '../../store/wire/node-status.ts';
 import type { OnStep, NodeAnswer } from '../../admin/nodes/managed-cluster.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { diskFaultsOf } from '../../admin/nodes/injected-faults.ts';
 import { learnedOf } from '../../admin/status/cluster-overview.ts';
 import { failureOf, type LaunchedNode } from './launch-nodes.ts';

@@ -7,7 +7,7 @@
  */
 
 import { joinAdvice, type Advice } from '../../base/advice/index.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { launchNodes, type LaunchedNode } from './launch-nodes.ts';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.ts';
 import { reportReadiness, type StartOptions, type StartReport } from './start-nodes.ts';

@@ -11,7 +11,7 @@ import { OmnikvError } from '../../base/errors.ts';
 import { nowMs, sleep } from '../../base/platform/node/real-time.ts';
 import { unsavedDataOf, type UnsavedData } from '../../admin/status/unsaved-data.ts';
 import { NodeContact } from '../../admin/nodes/node-contact.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { manage } from './local-cluster.ts';
 
 /** How long a node may take to answer, to check one more segment, and to overcome a repair's obstacle. */

@@ -10,7 +10,7 @@ import { advice, omnikv, UPGRADE_NODES } from '../../base/advice/index.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { DEFAULT_START_TIMEOUT_MS } from '../../base/limits.ts';
 import { nowMs, sleep } from '../../base/platform/node/real-time.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { waitNotice } from '../../admin/nodes/wait-notice.ts';
 import { collectStatus, type ClusterStatus } from '../../admin/status/cluster-status.ts';
 import { quorumLossOf, type QuorumLoss } from '../../admin/status/quorum-loss.ts';

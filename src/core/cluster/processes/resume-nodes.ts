@@ -5,7 +5,7 @@
  * command's pause must not have to wait for that command.
  */
 
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { tellNodes } from '../../admin/nodes/injected-faults.ts';
 import { inspectNode, signalProcess, waitUntilContinued } from './node-process.ts';
 import type { PauseOptions } from './pause-nodes.ts';

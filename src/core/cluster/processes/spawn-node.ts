@@ -27,7 +27,7 @@ import {
   writeFileAtomically,
   writing,
 } from '../directory/cluster-files.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { refreshIgnoreFiles } from '../directory/ignore-files.ts';
 import { loadSpawner, type Detached } from './spawn-detached.ts';
 
@@ -66,7 +66,7 @@ export async function spawnNode(cluster: Cluster, options: SpawnNodeOptions): Pr
   const spawn = await loadSpawner();
   const server = await findServer(cluster);
   // The project may have gained its package.json or an ignore file since the cluster was created.
-  refreshIgnoreFiles(layout);
+  refreshIgnoreFiles(cluster);
   removeIfThere(fileSystem, layout.failureFile(pid));
   removeIfThere(fileSystem, layout.runFile(pid));
   const output = openLogFile(cluster, loggerFile);

@@ -3,7 +3,7 @@
 import { advice, forNode, omnikv, type Advice } from '../../base/advice/index.ts';
 import { adviceOf, OmnikvError } from '../../base/errors.ts';
 import { nodeConfigOf } from '../directory/file-cache.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { unreadableData } from '../directory/unreadable-data.ts';
 
 export interface StartFailure {

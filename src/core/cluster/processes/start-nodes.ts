@@ -6,7 +6,7 @@
 import { stopNodes, type Advice } from '../../base/advice/index.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import { inspectReadable, launchNodes, type LaunchedNode } from './launch-nodes.ts';
 import { awaitReadiness, quorumNote, type Readiness } from './readiness.ts';
 import { launchError } from './start-failures.ts';

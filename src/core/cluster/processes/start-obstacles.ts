@@ -3,9 +3,7 @@
  * before it stops one. Each check mirrors a step of the launch or of the node's own start.
  */
 
-import { once } from 'node:events';
-import { accessSync, constants, existsSync, statSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { accessSync, constants, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { advice, restartNodes } from '../../base/advice/index.ts';
@@ -13,7 +11,7 @@ import { OmnikvError } from '../../base/errors.ts';
 import { DEFAULT_START_TIMEOUT_MS, MIN_OPEN_FILES } from '../../base/limits.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { requireLinkTarget, writing } from '../directory/cluster-files.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import {
   configuredPorts,
   describePort,
@@ -25,6 +23,7 @@ import { cannotStart, dataError, inspectReadable } from './launch-nodes.ts';
 import { isLive, type NodeProcess } from './node-process.ts';
 import { findServer, nodeEnvironment } from './spawn-node.ts';
 import { combineFailures, type StartFailure } from './start-failures.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
 
 type Processes = ReadonlyMap<number, NodeProcess>;
 
@@ -55,10 +54,13 @@ export async function requireStartable(
       continue;
     }
     try {
-      await requireFiles(cluster, pid, { isDown: isDown(pid) });
-      for (const port of ports.filter((each) => each.pid === pid)) {
-        if (!stopped.some((other) => mayHold(processes.get(other), port))) await requireFree(port);
-      }
+      const config = await requireFiles(cluster, pid, { isDown: isDown(pid) });
+      const needed = ports
+        .filter((port) => port.pid === pid)
+        .filter((port) => !stopped.some((other) => mayHold(processes.get(other), port)))
+        .map((port) => ({ endpoint: port.endpoint, setting: describePort(port) }));
+      const start = { pid, hasNetwork: config.network !== undefined, ports: needed };
+      for (const feature of cluster.features) await feature.requireStartable?.(cluster, start);
     } catch (error) {
       if (!(error instanceof OmnikvError)) throw error;
       failures.push({ pid, error: cannotStart(pid, error) });
@@ -99,11 +101,12 @@ async function requireProgram(cluster: Cluster): Promise<void> {
   });
 }
 
+/** Returns the node's settings. */
 async function requireFiles(
   cluster: Cluster,
   pid: number,
   { isDown }: { readonly isDown: boolean },
-): Promise<void> {
+): Promise<NodeConfig> {
   const { fileSystem, layout, clusterId } = cluster;
   const { checkDirectory, readIdentity, verifyLog } = await import('../../log/storage/index.ts');
   const { loadNodeConfig } = await import('../../config/node-config.ts');
@@ -121,12 +124,7 @@ async function requireFiles(
     const { file, what } = log.problems.at(-1)!;
     throw new OmnikvError('OMNIKV_CORRUPT_DATA', what.startsWith(path) ? what : `${file}: ${what}`);
   }
-  if (config.network === undefined) return;
-  const { readAuthority, readNodeCredentials } =
-    await import('../../../features/hosts/certificates/index.ts');
-  // A node creates the certificates that are missing, and needs the authority's key for that.
-  if (existsSync(layout.nodeCredentialsFile(pid))) readNodeCredentials(layout, clusterId, pid);
-  else if (existsSync(layout.authorityFile)) readAuthority(layout);
+  return config;
 }
 
 /** Throws unless this user can append to the file, or create it together with its directories. */
@@ -152,18 +150,4 @@ function requireWritable(file: string): void {
 function mayHold(process: NodeProcess | undefined, { endpoint }: NodePort): boolean {
   if (process === undefined || process.kind === 'down') return false;
   return !isLive(process) || (process.runFile?.ports.includes(endpoint.port) ?? true);
-}
-
-async function requireFree(port: NodePort): Promise<void> {
-  const { bind, MissingAddressError } = await import('../../../features/hosts/port/bind.ts');
-  const server = createServer((socket) => socket.destroy());
-  const remedy = `Stop the program that uses the port, or choose another in ${describePort(port)}.`;
-  try {
-    await bind(server, port.endpoint, { remedy, isClosed: () => false });
-  } catch (error) {
-    // A node waits for an address that does not exist yet.
-    if (error instanceof MissingAddressError) return;
-    throw error;
-  }
-  await once(server.close(), 'close');
 }

@@ -10,7 +10,7 @@ import { OmnikvError } from '../../base/errors.ts';
 import { SHUTDOWN_GRACE_MS } from '../../base/limits.ts';
 import { withCliLock } from '../directory/cli-lock.ts';
 import type { OnStep } from '../../admin/nodes/managed-cluster.ts';
-import type { Cluster } from '../directory/find-cluster.ts';
+import type { Cluster } from '../directory/cluster-handle.ts';
 import {
   forgetProcess,
   HUNG_DISK_ADVICE,

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { errorIdOf } from '../../../core/base/errors.ts';
 import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
-import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import type { Client } from '../../../core/client/index.ts';
 
 const CHECK_MS = 2_000;

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AssertionCounter } from '../../../core/base/assert.ts';
 import { errorIdOf, OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import type { ArchiveEnd } from '../cluster/archiver-record.ts';
-import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.ts';
 import { anchorNewMembers } from './anchor-members.ts';
 import { archiveIdOf } from './archive-id.ts';

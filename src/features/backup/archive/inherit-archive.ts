@@ -11,7 +11,8 @@ import {
   isForeignArchive,
   storeIdentity,
 } from '../../../core/cluster/directory/cluster-identity.ts';
-import { isRemote, type ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import { isRemote } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { openStore } from '../object-store/index.ts';
 import { requireNoWriter, type FollowOptions } from './follow-cluster.ts';
 import { pointersIn } from './model/names.ts';

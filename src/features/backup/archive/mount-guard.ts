@@ -12,7 +12,7 @@ import { dirname } from 'node:path';
 import { advice, omnikv, renderAdvice } from '../../../core/base/advice/index.ts';
 import { hasCode } from '../../../core/base/errors.ts';
 import { readMountPoints, storeMountPoint } from '../cluster/backup-disks.ts';
-import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { storeError } from '../object-store/directory-store.ts';
 import { isBucketUrl } from '../object-store/index.ts';
 import { StoreError, type ObjectStore } from '../object-store/store.ts';
@@ -111,11 +111,11 @@ export class MountGuard {
   }
 
   #record(mountPoint: string | undefined): void {
-    const { layout } = this.#cluster;
+    const { layout, features } = this.#cluster;
     this.#unsaved = mountPoint;
     if (layout === undefined) return;
     try {
-      storeMountPoint(layout, this.#location, mountPoint);
+      storeMountPoint({ layout, features }, this.#location, mountPoint);
       this.#unsaved = undefined;
     } catch {
       // The next check tries again.

@@ -9,7 +9,7 @@ import { unpackEntries } from '../../../core/store/wire/packed-entries.ts';
 import type { AnswerTo } from '../../../core/store/wire/requests.ts';
 import { addressBookOf } from '../../../core/cluster/directory/cluster-addresses.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
-import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import {
   LOG_READ_OPTIONS,
   readLogPages,

@@ -2,7 +2,8 @@
 
 import { statSync } from 'node:fs';
 
-import { isRemote, type ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import { isRemote } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { isBucketUrl } from '../object-store/index.ts';
 
 /** Compares file systems. Returns undefined for a bucket, or if this process sees no node's data. */

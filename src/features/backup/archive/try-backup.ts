@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 
 import { readBackupConfig, type BackupConfig } from '../../../core/config/backup-config.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.ts';
 import { failureOf, readAll, StoreError } from '../object-store/store.ts';
 import { checkBackup, setVariables } from './backup-access.ts';

@@ -20,7 +20,7 @@ import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
 import type { ArchiverProgress } from '../cluster/archiver-record.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { ignorePath } from '../../../core/cluster/directory/ignore-files.ts';
 import { reachesQuorum } from '../../hosts/cluster/with-credential.ts';
 import type { Client } from '../../../core/client/index.ts';
@@ -117,7 +117,9 @@ export class ArchiveKeeper {
         onEvent: (event) => this.#onEvent(event),
         onLeaseWait: () => this.#report({ state: 'standby' }),
         onOpen: () => {
-          for (const path of isBucketUrl(location) ? [] : ignorePath(location))
+          for (const path of isBucketUrl(location)
+            ? []
+            : ignorePath(location, this.#options.cluster.features))
             this.#options.logger.warn('ignore-file-not-written', { path });
           this.#report({ state: 'starting', isOpen: true });
         },

@@ -20,13 +20,15 @@ import {
 import { withCliLock } from '../../../core/cluster/directory/cli-lock.ts';
 import { ensureDirectory } from '../../../core/cluster/directory/cluster-files.ts';
 import { requireSameCluster } from '../../../core/cluster/directory/companion-record.ts';
-import { findCluster, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { ArchiveKeeper, pause } from './archive-keeper.ts';
 import { TakeOver } from './take-over.ts';
 
 /** Runs until it is stopped, the backup is turned off, or the cluster is gone. */
-export async function serveDirectory(context: CompanionContext<SupervisedStart>): Promise<void> {
-  const cluster = findCluster({ directory: context.directory, links: context.links });
+export async function serveDirectory(
+  cluster: Cluster,
+  context: CompanionContext<SupervisedStart>,
+): Promise<void> {
   const logger = context.openLog(cluster.layout.backupLogFile, 'backup');
   const own = {
     ...machine.processes.current(),

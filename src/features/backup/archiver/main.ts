@@ -14,19 +14,25 @@ import {
 import { findCluster } from '../../../core/cluster/directory/find-cluster.ts';
 import { checkBackup, tryBackup } from '../archive/index.ts';
 import { serveDirectory } from './directory-archiver.ts';
+import { hostsClusterFeature } from '../../hosts/cluster/feature.ts';
+import { backupClusterFeature } from '../cluster/feature.ts';
+import { redisClusterFeature } from '../../redis/cluster/feature.ts';
+
+const features = [hostsClusterFeature, redisClusterFeature, backupClusterFeature];
 
 async function serveTrial(
   { directory, signal, onProgress, onReady }: CompanionContext,
   { config, usesStore }: Trial,
 ): Promise<void> {
-  if (usesStore) await tryBackup(findCluster({ directory }), config, onProgress);
+  if (usesStore) await tryBackup(findCluster({ directory, features }), config, onProgress);
   else await checkBackup(new ClusterLayout({ directory, fileSystem }), config);
   onReady(machine.processes.current());
   // An exit could overtake the report, so the command stops this process.
   if (!signal.aborted) await once(signal, 'abort');
 }
 
-runCompanion<SupervisedStart & { readonly trial?: Trial }>((context) => {
-  const { trial } = context.settings;
-  return trial === undefined ? serveDirectory(context) : serveTrial(context, trial);
+runCompanion<SupervisedStart & { readonly trial?: Trial }>(async (context) => {
+  const { directory, links, settings } = context;
+  if (settings.trial !== undefined) await serveTrial(context, settings.trial);
+  else await serveDirectory(findCluster({ directory, links, features }), context);
 });

@@ -12,7 +12,7 @@ import { nowMs } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { stopCompanion } from '../../../core/cluster/companions/companion-process.ts';
 import { findArchiver, isPending } from '../cluster/archiver-record.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { tryBackup } from '../archive/index.ts';
 
 /** The command that starts an archiver needs this long at most to see how the start has ended. */

@@ -10,7 +10,7 @@ import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import { runTrial } from '../cluster/archiver-trial.ts';
 import { storeBackupConfig, withBackupFlags } from '../cluster/backup-setup.ts';
 import type { ArchiverRecord } from '../cluster/archiver-record.ts';
-import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Place, ClusterFiles } from '../../../core/cluster/directory/cluster-handle.ts';
 import { configuredLocation, isBackupConfigured } from '../cluster/archiver-record.ts';
 import { ownerOf, type Cluster } from '../../../core/cluster/index.ts';
 import { stopArchiver } from '../cluster/archiver-process.ts';
@@ -107,7 +107,7 @@ export async function turnBackupOff(cluster: Cluster, name: string | undefined):
 
 /** A restored cluster continues its archive below the configured location. Without an id, any cluster's counts. */
 export async function isOwnArchive(
-  cluster: Place,
+  cluster: ClusterFiles,
   name: string,
   clusterId?: string,
 ): Promise<boolean> {
@@ -130,7 +130,7 @@ export interface BorrowedAccess {
  */
 export async function borrowBackupAccess(
   output: Output,
-  cluster: Place,
+  cluster: ClusterFiles,
   name: string | undefined,
   omitted: readonly ('keyFile' | 'credentialsFile')[] = [],
 ): Promise<BorrowedAccess | undefined> {

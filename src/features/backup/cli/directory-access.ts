@@ -29,7 +29,8 @@ export function nearbyDirectories({ dir }: DirectoryFlags): ClusterLayout[] {
     new ClusterLayout({ directory: homeOf(resolve(workingDirectory(), path)), fileSystem });
   const named = dir === undefined ? [] : [layoutOf(dir)];
   try {
-    return [...named, locateCluster({}).layout!];
+    // Only the paths are needed, which no feature changes.
+    return [...named, locateCluster({ features: [] }).layout!];
   } catch (error) {
     if (!(error instanceof OmnikvError)) throw error;
     // The settings of the backup may be all that is left of a cluster.

@@ -18,6 +18,7 @@ import {
   type LocalCluster,
   type StopReport,
 } from '../../../core/cluster/index.ts';
+import type { KeptArchive } from '../../../core/cluster/destroy-cluster.ts';
 import { hasQuorum } from '../../hosts/cluster/with-credential.ts';
 import { checkStoppedArchive, countLaterWrites } from './stopped-archive.ts';
 
@@ -29,13 +30,8 @@ const SILENT_MS = 15_000;
 const TRANSIT_MS = 250;
 const POLL_MS = 200;
 
-/**
- * Call this while the nodes run. Resolves to undefined if the cluster has no archive. Otherwise the
- * returned function says, once the nodes have stopped, whether the archive has all their writes.
- */
-export async function completeArchive(
-  cluster: LocalCluster,
-): Promise<((stopped: StopReport) => Promise<boolean>) | undefined> {
+/** Call this while the nodes run. Resolves to undefined if the cluster has no archive. */
+export async function completeArchive(cluster: LocalCluster): Promise<KeptArchive | undefined> {
   const isConfigured = isBackupConfigured(cluster);
   // The members on other hosts keep the data, and an archiver elsewhere follows them.
   const hasReports = cluster.network.remotePids.length === 0 && savedReportsOf(cluster).length > 0;
@@ -53,12 +49,13 @@ export async function completeArchive(
       location === identifyCluster(cluster).archive &&
       isForeignArchive(cluster, location));
   if (isConfigured && isForeign) return undefined;
-  return async (stopped) => {
+  const isComplete = async (stopped: StopReport): Promise<boolean> => {
     const record = isConfigured ? readArchiverRecord(cluster) : undefined;
     if (record && (await checkStoppedArchive(cluster, record, stopped)).kind === 'complete')
       return true;
     return (await countLaterWrites(cluster, stopped, archivedIdx ?? 0)) === 0;
   };
+  return { location, isComplete };
 }
 
 /** This directory's archiver says at its stop where it has ended. For another one, this resolves to that index. */

@@ -5,13 +5,17 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import { readBackupConfig } from '../../../core/config/backup-config.ts';
 import { archiveRoleOf, savedReportsOf, type ArchiveRole } from '../cluster/archive-writer.ts';
 import { findCluster, identifyCluster, reach } from '../../../core/cluster/index.ts';
+import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 import { hasQuorum } from '../../hosts/cluster/with-credential.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 
 /** Call this before the restore. Resolves to undefined unless the directory has a readable cluster with a backup. */
-export async function archiveRoleIn(directory: string): Promise<ArchiveRole | undefined> {
+export async function archiveRoleIn(
+  directory: string,
+  features: readonly ClusterFeature[],
+): Promise<ArchiveRole | undefined> {
   try {
-    const cluster = findCluster({ directory });
+    const cluster = findCluster({ directory, features });
     const config = readBackupConfig(cluster);
     const isReported = savedReportsOf(cluster).length > 0;
     // Without settings, the archiver is a `backup --follow`, which may run on any host.

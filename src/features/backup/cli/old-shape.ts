@@ -5,6 +5,7 @@ import { MAX_INIT_NODES } from '../../../core/base/limits.ts';
 import type { NetworkConfig } from '../../../core/config/network-config.ts';
 import { loadNodeConfig } from '../../../core/config/node-config.ts';
 import { findCluster, identifyCluster } from '../../../core/cluster/index.ts';
+import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 
 export interface Shape {
   readonly nodeCount?: number;
@@ -13,8 +14,8 @@ export interface Shape {
 }
 
 /** Call this before the restore. Missing or damaged files must not prevent a restore, and have no shape. */
-export function shapeIn(directory: string): Shape {
-  const cluster = attempt(() => findCluster({ directory }));
+export function shapeIn(directory: string, features: readonly ClusterFeature[]): Shape {
+  const cluster = attempt(() => findCluster({ directory, features }));
   if (cluster === undefined || cluster.pids.length === 0) return {};
   const nodeCount = Math.min(cluster.pids.length, MAX_INIT_NODES);
   // The addresses in a copy belong to its original.

@@ -10,7 +10,7 @@ import {
   type StoredArchive,
 } from '../../../core/config/backups-file.ts';
 import { isForeignArchive } from '../../../core/cluster/directory/cluster-identity.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 
 /**
  * `unused` means that no archiver has reported the configured archive to this cluster. A `member` is one

@@ -14,8 +14,8 @@ import {
   type Started,
   type StopOutcome,
 } from '../../../core/cluster/companions/companion-process.ts';
-import type { Cluster, Place } from '../../../core/cluster/directory/find-cluster.ts';
-import { archiverNames } from '../../../core/cluster/directory/own-files.ts';
+import type { Cluster, Place } from '../../../core/cluster/directory/cluster-handle.ts';
+import { archiverNames } from './backup-files.ts';
 import { findArchiver, isPending, type ArchiverRecord } from './archiver-record.ts';
 
 const POLL_MS = 50;

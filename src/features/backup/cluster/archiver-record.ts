@@ -10,7 +10,8 @@ import { epochMs } from '../../../core/base/platform/node/real-time.ts';
 import type { ProcessIdentity } from '../../../core/base/platform/ports/processes.ts';
 import type { LocalArchiver } from '../../../core/admin/nodes/managed-cluster.ts';
 import { readRecord, writeRecord } from '../../../core/cluster/directory/companion-record.ts';
-import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Place, ClusterFiles } from '../../../core/cluster/directory/cluster-handle.ts';
+import { wasSupervised } from '../../../core/cluster/directory/node-ports.ts';
 
 /** `omnikv run` usually takes an archiver over within this time after its start. */
 const TAKE_OVER_MS = 30_000;
@@ -76,12 +77,12 @@ export async function findArchiver(cluster: Place): Promise<ArchiverRecord | und
   return record && (await machine.processes.inspect(record)) && record;
 }
 
-export function isBackupConfigured({ layout, fileSystem }: Place): boolean {
+export function isBackupConfigured({ layout, fileSystem }: ClusterFiles): boolean {
   return fileSystem.status(layout.backupConfigFile) !== undefined;
 }
 
 /** Resolves to undefined if `config/backup.toml` is missing or invalid. */
-export async function configuredLocation(cluster: Place): Promise<string | undefined> {
+export async function configuredLocation(cluster: ClusterFiles): Promise<string | undefined> {
   if (!isBackupConfigured(cluster)) return undefined;
   const { readBackupConfig } = await import('../../../core/config/backup-config.ts');
   try {
@@ -112,11 +113,6 @@ export function isLeftAlone(running: ArchiverRecord): boolean {
   return !running.isSupervised && !isPending(running) && ageMs > TAKE_OVER_MS;
 }
 
-/** Whether `omnikv run` was the last to start this node. */
-export function isSupervisedNode({ layout, fileSystem }: Place, pid: number): boolean {
-  return fileSystem.status(layout.supervisorFile(pid)) !== undefined;
-}
-
 function hasSupervisedNode(cluster: Place): boolean {
-  return cluster.layout.pids().some((pid) => isSupervisedNode(cluster, pid));
+  return cluster.layout.pids().some((pid) => wasSupervised(cluster, pid));
 }

@@ -18,14 +18,14 @@ import {
   findArchiver,
   isBackupConfigured,
   isLeftAlone,
-  isSupervisedNode,
 } from './archiver-record.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import {
   inspectNodes,
   signalProcess,
   waitUntilGone,
 } from '../../../core/cluster/processes/node-process.ts';
+import { wasSupervised } from '../../../core/cluster/directory/node-ports.ts';
 import { ARCHIVER } from './archiver-process.ts';
 import { storeBackupConfig, withBackupFlags } from './backup-setup.ts';
 
@@ -85,7 +85,7 @@ async function stopAddedArchiver(cluster: Cluster): Promise<void> {
     if ((await readdir(location)).length === 0) return;
   }
   const running = (await inspectNodes(cluster)).filter(({ process }) => process.kind !== 'down');
-  if (running.some(({ pid }) => !isSupervisedNode(cluster, pid))) return;
+  if (running.some(({ pid }) => !wasSupervised(cluster, pid))) return;
   await signalProcess(added, 'SIGTERM');
   await waitUntilGone(added, SHUTDOWN_GRACE_MS);
 }

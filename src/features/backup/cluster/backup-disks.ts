@@ -15,6 +15,7 @@ import {
   writeFileAtomically,
 } from '../../../core/cluster/directory/cluster-files.ts';
 import { requireNames } from '../../../core/cluster/directory/own-files.ts';
+import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 
 /** Returns the mount points by the archives' locations. A damaged file has none. */
 export function readMountPoints(layout: ClusterLayout): Map<string, string> {
@@ -25,7 +26,7 @@ export function readMountPoints(layout: ClusterLayout): Map<string, string> {
 
 /** Undefined removes the record. Returns the earlier mount point. */
 export function storeMountPoint(
-  layout: ClusterLayout,
+  { layout, features }: Omit<Place, 'fileSystem'>,
   location: string,
   mountPoint: string | undefined,
 ): string | undefined {
@@ -37,7 +38,7 @@ export function storeMountPoint(
   // The owner's archiver could not read a file that root has written.
   if (all.size > 0 && process.getuid?.() === 0 && statSync(layout.configDirectory).uid !== 0)
     throw new OmnikvError('OMNIKV_USAGE', `only the directory's owner may change ${path}`);
-  requireNames({ layout, fileSystem: nodeFileSystem }, [path]);
+  requireNames({ layout, features, fileSystem: nodeFileSystem }, [path]);
   const text = `${JSON.stringify(Object.fromEntries(all))}\n`;
   if (all.size === 0) removeIfThere(nodeFileSystem, path);
   else writeFileAtomically(nodeFileSystem, path, text);

@@ -15,13 +15,14 @@ import {
 } from '../../../core/config/bucket-variables.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
-import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import { removeIfThere, writeSettings } from '../../../core/cluster/directory/cluster-files.ts';
 import {
   renewIdentity,
   requireSeparate,
 } from '../../../core/cluster/directory/cluster-identity.ts';
-import { requireBackupNames, requireNames } from '../../../core/cluster/directory/own-files.ts';
+import { requireBackupNames } from './backup-files.ts';
+import { requireNames } from '../../../core/cluster/directory/own-files.ts';
 
 /** A flag that is omitted keeps its setting, so that no command ends the encryption or shortens `keep` by accident. */
 export function withBackupFlags(cluster: Place, flags: BackupConfig): BackupConfig {

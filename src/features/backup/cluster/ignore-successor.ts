@@ -4,7 +4,7 @@ import { advice, elsewhere, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { encodeSuccessorsFile, readSuccessorsFile } from '../../../core/config/successors-file.ts';
 import { writeFileAtomically } from '../../../core/cluster/directory/cluster-files.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 
 /** The nodes read the decision at their next start, and keep it for good. Throws `OMNIKV_USAGE`. */
 export function ignoreSuccessor(

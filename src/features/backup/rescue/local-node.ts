@@ -18,6 +18,7 @@ import {
 import { isGatewayConfigured } from '../../redis/cluster/gateway-record.ts';
 import { startGateway } from '../../redis/cluster/gateway-process.ts';
 import { inspectNodes, isLive } from '../../../core/cluster/processes/node-process.ts';
+import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import type { Restart } from './options.ts';
 import { notRescued } from './refusals.ts';
 
@@ -75,22 +76,25 @@ export async function awaitStop(
 
 /** Starts the nodes of the directory, whose old processes may still be exiting, and its gateway. */
 export async function startHere(
-  directory: string,
+  { layout, features }: Place,
   timeoutMs: number,
   {
     readiness = 'none',
     pids,
   }: { readonly readiness?: 'leader' | 'none'; readonly pids?: readonly number[] } = {},
 ): Promise<void> {
-  const cluster = findCluster({ directory });
+  const cluster = findCluster({ directory: layout.directory, features });
   await startNodes(cluster, { pids: pids ?? cluster.pids, timeoutMs, readiness });
   if (isGatewayConfigured(cluster)) await startGateway(cluster, { timeoutMs });
 }
 
 /** Resolves to false if no leader serves in time. */
-export async function awaitLeader(directory: string, timeoutMs: number): Promise<boolean> {
+export async function awaitLeader(
+  { layout, features }: Place,
+  timeoutMs: number,
+): Promise<boolean> {
   const deadlineMs = nowMs() + timeoutMs;
-  const cluster = manage(findCluster({ directory }));
+  const cluster = manage(findCluster({ directory: layout.directory, features }));
   while ((await collectStatus(cluster)).leader === undefined) {
     if (nowMs() > deadlineMs) return false;
     await sleep(POLL_MS);

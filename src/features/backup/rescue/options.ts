@@ -4,6 +4,7 @@ import type { Authority } from '../../hosts/certificates/index.ts';
 import type { NetworkConfig } from '../../../core/config/network-config.ts';
 import type { ArchiveLocation } from '../../../core/store/wire/node-status.ts';
 import type { Abandonment, MemberReport } from '../../../core/admin/index.ts';
+import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 import type { SourceEnd } from '../archive/newest-source.ts';
 import type { RestoreReport } from '../snapshots/restore-cluster.ts';
 import type { EncryptionKey } from '../object-store/index.ts';
@@ -23,6 +24,7 @@ export interface Operator {
 }
 
 export interface RescueOptions {
+  readonly features: readonly ClusterFeature[];
   /** An archive or a copy of one. Without a node's data, it may also be a backup file. */
   readonly archive: string | undefined;
   /** The archive of `config/backup.toml`. A node that was down when it began has no report of it. */

@@ -73,7 +73,7 @@ export async function rehearseRescue(
     }
     return { ...restored, durationMs: nowMs() - startedMs };
   } finally {
-    await discardCluster(directory);
+    await discardCluster(directory, options.features);
   }
 }
 
@@ -139,7 +139,7 @@ async function restoreTrial(directory: string, layout: ClusterLayout, options: E
   try {
     options.operator.onStep(`restoring into ${directory}`);
     const trial = { directory, nodeCount: 1, mode: 'new', signal: options.signal } as const;
-    await restoreCluster({ ...trial, source, users: usersOf(source) });
+    await restoreCluster({ ...trial, features: options.features, source, users: usersOf(source) });
     const endMs = sources.ends.find(({ path }) => path === sources.path)?.timeMs;
     return {
       sources,

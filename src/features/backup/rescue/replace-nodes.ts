@@ -59,6 +59,7 @@ export async function replaceNodes(
     grants: isAuthorityNew ? undefined : grantsOf(source),
     source,
     directory: hold.staged.directory,
+    features: hold.features,
     nodeCount: nodes.length,
     mode: 'new',
     network: nodes[0]!.network,

@@ -5,6 +5,7 @@ import { formatEndpoint, parseTcpEndpoint } from '../../../core/base/endpoint.ts
 import { OmnikvError } from '../../../core/base/errors.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { nowMs, realScheduler, sleep } from '../../../core/base/platform/node/real-time.ts';
+import { placeAt } from '../../../core/cluster/directory/find-cluster.ts';
 import { probeAddress } from '../../hosts/port/probe.ts';
 import { requireSwappable, RescueHold } from './rescue-hold.ts';
 import { stopIfAborted } from '../snapshots/ended.ts';
@@ -47,7 +48,8 @@ export async function rescueEmpty(
 ): Promise<Restored> {
   const { network, isAuthorityNew, operator, signal } = options;
   requireInputs(layout, options, { needsAddress: true });
-  requireSwappable(layout.directory, {
+  const here = placeAt(layout.directory, options.features);
+  requireSwappable(here, {
     nodeCount: 1,
     hasAuthority: true,
     sources: namedSources(options),
@@ -67,7 +69,7 @@ export async function rescueEmpty(
     const authority = options.authority ?? ('new' as const);
     const place = { layout, oldClusterId: undefined, nodes: [{ network }], authority, others };
     const target = { ...place, restart: restartOfEmpty(layout), signal, check };
-    const hold = await RescueHold.take(layout.directory);
+    const hold = await RescueHold.take(here);
     return await replaceNodes(hold, { source, sources, warnings }, target).finally(() =>
       hold.release(),
     );

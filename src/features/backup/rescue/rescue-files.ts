@@ -5,7 +5,7 @@ import { basename, dirname, join, sep } from 'node:path';
 
 import { GUARD_FILE } from '../../../core/base/platform/ports/index.ts';
 import { listIfThere, reading } from '../../../core/cluster/directory/cluster-files.ts';
-import type { Place } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import {
   clusterNames,
   findTaken,

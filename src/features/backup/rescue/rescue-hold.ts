@@ -40,11 +40,16 @@ import {
   identifyCluster,
   requireSeparate,
 } from '../../../core/cluster/directory/cluster-identity.ts';
-import { findCluster, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { findCluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type {
+  Cluster,
+  ClusterFeature,
+  Place,
+} from '../../../core/cluster/directory/cluster-handle.ts';
 import { writeIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
 import { freeName } from '../../../core/cluster/directory/move-aside.ts';
 import { planDisks, reserveDisks } from '../../../core/cluster/directory/node-disks.ts';
-import { requireKeyNames } from '../../../core/cluster/directory/own-files.ts';
+import { requireKeyNames } from '../../hosts/cluster/host-files.ts';
 import {
   findTakenPath,
   isRescueDirectoryEmpty,
@@ -76,8 +81,7 @@ export class RescueHold {
   }
 
   /** Throws `OMNIKV_CLUSTER_BUSY` if another process holds the directory. */
-  static async take(directory: string): Promise<RescueHold> {
-    const place = placeAt(directory);
+  static async take(place: Place): Promise<RescueHold> {
     const path = place.layout.rescueDirectory;
     if (existsSync(place.layout.configDirectory)) requireOwner(place.layout, place.layout.pids());
     ensureDirectory(fileSystem, path);
@@ -87,12 +91,19 @@ export class RescueHold {
     });
     // The previous holder may have removed the directory before it freed the lock.
     if (guard !== undefined && fileSystem.status(path)?.identity === identity) {
-      const hold = new RescueHold(place, guard);
+      const hold = new RescueHold(asCluster(place), guard);
       if (!isSwapCommitted(place)) hold.#empty();
       return hold;
     }
     await guard?.release();
-    throw new OmnikvError('OMNIKV_CLUSTER_BUSY', `a rescue of ${directory} is in progress`);
+    throw new OmnikvError(
+      'OMNIKV_CLUSTER_BUSY',
+      `a rescue of ${place.layout.directory} is in progress`,
+    );
+  }
+
+  get features(): readonly ClusterFeature[] {
+    return this.#place.features;
   }
 
   get isCommitted(): boolean {
@@ -103,7 +114,7 @@ export class RescueHold {
   async reserveDisks(nodeCount: number): Promise<void> {
     const plan = planRescuedDisks(this.#place, nodeCount);
     this.#hasReserved = true;
-    await reserveDisks({ layout: this.staged, fileSystem }, plan, () => undefined);
+    await reserveDisks({ ...this.#place, layout: this.staged }, plan, () => undefined);
   }
 
   /**
@@ -131,7 +142,7 @@ export class RescueHold {
   /** Completes a swap that has been committed. */
   complete(): string | undefined {
     const { layout } = this.#place;
-    writeIgnoreFiles(layout);
+    writeIgnoreFiles(this.#place);
     ensureDirectory(fileSystem, layout.logDirectory);
     removeIfThere(fileSystem, layout.linksFile);
     this.#renameSupervisedNode();
@@ -198,8 +209,7 @@ export interface SwapNeeds {
  * Throws if the rescue would replace a file that is not its own, or if a step after the point of no
  * return could never succeed in this directory.
  */
-export function requireSwappable(directory: string, needs: SwapNeeds): void {
-  const place = placeAt(directory);
+export function requireSwappable(place: Place, needs: SwapNeeds): void {
   requireSeparate(place, 'config', 'tls');
   const taken = findTakenPath(place, needs.nodeCount, needs.sources);
   if (taken !== undefined) {
@@ -226,13 +236,13 @@ export function requireSwappable(directory: string, needs: SwapNeeds): void {
     writing(path, () => accessSync(path, constants.W_OK));
 }
 
-function planRescuedDisks(place: Cluster, nodeCount: number) {
+function planRescuedDisks(place: Place, nodeCount: number) {
   const pids = Array.from({ length: nodeCount }, (_, at) => RESCUED_PID + at);
   return planDisks(place, pids, { isStaged: true });
 }
 
 /** The swap consists of renames, which neither move a mount point nor cross one. */
-function requireMovable(place: Cluster): void {
+function requireMovable(place: Place): void {
   const { layout } = place;
   const isMounted = machine.newMountCheck();
   const refuse = (path: string | undefined, problem: string, remedy: string): void => {
@@ -261,7 +271,7 @@ function requireMovable(place: Cluster): void {
   );
 }
 
-function dataPaths(place: Cluster): readonly string[] {
+function dataPaths(place: Place): readonly string[] {
   return nodeDataNames(place).map((name) => join(place.layout.dataDirectory, name));
 }
 
@@ -269,13 +279,13 @@ function dataPaths(place: Cluster): readonly string[] {
  * Completes a rescue that was interrupted after its point of no return. Resolves to whether there was
  * one. Throws `OMNIKV_CLUSTER_BUSY` if its command still runs.
  */
-export async function completeRescue(directory: string): Promise<boolean> {
-  if (!existsSync(placeAt(directory).layout.rescueMarkerFile)) return false;
-  return await settle(directory);
+export async function completeRescue(place: Place): Promise<boolean> {
+  if (!existsSync(place.layout.rescueMarkerFile)) return false;
+  return await settle(place);
 }
 
-async function settle(directory: string): Promise<boolean> {
-  const hold = await RescueHold.take(directory);
+async function settle(place: Place): Promise<boolean> {
+  const hold = await RescueHold.take(place);
   try {
     if (!hold.isCommitted) return false;
     hold.complete();
@@ -291,15 +301,15 @@ async function settle(directory: string): Promise<boolean> {
  * command in it. Resolves to whether there was a rescue.
  */
 export async function awaitRescue(
-  directory: string,
+  place: Place,
   { http, logger }: { readonly http: HttpAddress | undefined; readonly logger: Logger },
 ): Promise<boolean> {
   let health: HealthServer | undefined;
   let hasWaited = false;
   try {
-    while (await hasRescue(placeAt(directory))) {
+    while (await hasRescue(place)) {
       try {
-        if (await settle(directory)) logger.warn('rescue-completed');
+        if (await settle(place)) logger.warn('rescue-completed');
         return true;
       } catch (error) {
         if (errorIdOf(error) !== 'OMNIKV_CLUSTER_BUSY') throw error;
@@ -308,7 +318,7 @@ export async function awaitRescue(
         const reason = 'omnikv rescue is at work in this directory';
         logger.info('waiting', { reason });
         const source = { metrics: () => metricsWithoutNode(false), whyNotReady: () => reason };
-        const address = http ?? (await configuredHttp(directory));
+        const address = http ?? (await configuredHttp(place));
         health = address && (await serveHealth(address, source, logger));
       }
       hasWaited = true;
@@ -321,17 +331,20 @@ export async function awaitRescue(
 }
 
 /** The user's own files in `data/rescue/` are no sign of a rescue. */
-async function hasRescue(place: Cluster): Promise<boolean> {
+async function hasRescue(place: Place): Promise<boolean> {
   const { rescueDirectory, rescueMarkerFile } = place.layout;
   if (!existsSync(rescueDirectory)) return false;
   if (existsSync(rescueMarkerFile) || (await isDirectoryHeld(rescueDirectory))) return true;
   return isRescueDirectoryEmpty(place) || stagedPaths(place).length > 0;
 }
 
-async function configuredHttp(directory: string): Promise<HttpAddress | undefined> {
+async function configuredHttp({
+  layout: { directory },
+  features,
+}: Place): Promise<HttpAddress | undefined> {
   const { loadNodeConfig } = await import('../../../core/config/node-config.ts');
   try {
-    const { layout, pids } = findCluster({ directory });
+    const { layout, pids } = findCluster({ directory, features });
     return loadNodeConfig({ fileSystem, layout, pid: pids[0]! }).http;
   } catch {
     // The files are being swapped, which takes only a moment.
@@ -340,7 +353,6 @@ async function configuredHttp(directory: string): Promise<HttpAddress | undefine
 }
 
 /** The directory need not hold a cluster. */
-function placeAt(directory: string): Cluster {
-  const layout = new ClusterLayout({ directory, fileSystem });
-  return { layout, clusterId: '', pids: [], environment: socketSurroundings(), fileSystem };
+function asCluster(place: Place): Cluster {
+  return { ...place, clusterId: '', pids: [], environment: socketSurroundings() };
 }

@@ -85,7 +85,7 @@ export class SurvivorRescue {
     if (record !== undefined && isWhole) return await this.#repeat(record);
     const stopped = plan.kind === 'start' && !isSupervised(this.#cluster) ? plan.pids : [];
     if (stopped.length > 0) {
-      await startHere(layout.directory, this.#options.timeoutMs, { pids: stopped });
+      await startHere(this.#cluster, this.#options.timeoutMs, { pids: stopped });
       plan = await this.#settle(await this.#poll());
     }
     if (plan.kind === 'healthy') return { kind: stopped.length > 0 ? 'started' : 'unneeded' };
@@ -223,7 +223,7 @@ export class SurvivorRescue {
     const authority = isAuthorityNew
       ? ('new' as const)
       : (this.#options.authority ?? (hasAuthority ? readAuthority(layout) : undefined));
-    requireSwappable(layout.directory, {
+    requireSwappable(this.#cluster, {
       nodeCount: nodes.length,
       hasAuthority: authority !== undefined,
       sources: namedSources(this.#options),
@@ -243,12 +243,12 @@ export class SurvivorRescue {
     const check = (): Promise<void> => this.#require(loss, sources.skipped);
     if (nowMs() - this.#lastPoll.endedAtMs > POLL_MS) await check();
 
-    const hold = await RescueHold.take(layout.directory);
+    const hold = await RescueHold.take(this.#cluster);
     const target = { layout, oldClusterId, nodes, authority, others, restart, signal, check };
     const restored = await this.#replace(hold, loss, target).catch(async (error: unknown) => {
       await hold.release();
       if (running.length > 0 && restart === 'byCommand' && !hold.isCommitted)
-        await startHere(layout.directory, timeoutMs, { pids: running }).catch(() => undefined);
+        await startHere(this.#cluster, timeoutMs, { pids: running }).catch(() => undefined);
       throw error;
     });
     await this.#stopCompanions().finally(() => hold.release());

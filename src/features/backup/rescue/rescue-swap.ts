@@ -27,9 +27,7 @@ import {
   writeFileAtomically,
   writing,
 } from '../../../core/cluster/directory/cluster-files.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
-
-type Place = Pick<Cluster, 'layout' | 'fileSystem'>;
+import type { ClusterFiles } from '../../../core/cluster/directory/cluster-handle.ts';
 
 /** The paths are relative to the cluster directory, which another container may mount elsewhere. */
 const MARKER = z.object({
@@ -49,12 +47,12 @@ export interface OldNode {
 }
 
 /** The directory in which the new cluster is created before the swap. */
-export function stagedLayout({ layout, fileSystem }: Place): ClusterLayout {
+export function stagedLayout({ layout, fileSystem }: ClusterFiles): ClusterLayout {
   return new ClusterLayout({ directory: join(layout.rescueDirectory, 'new'), fileSystem });
 }
 
 /** The staged cluster must be complete and durable, and no node may have the old data open. */
-export function commitSwap(place: Place, old: OldNode): void {
+export function commitSwap(place: ClusterFiles, old: OldNode): void {
   const { layout, fileSystem } = place;
   const { data } = old;
   if (data.length + old.files.length > 0) ensureDirectory(fileSystem, copiesIn(layout));
@@ -65,12 +63,12 @@ export function commitSwap(place: Place, old: OldNode): void {
   writeFileAtomically(fileSystem, layout.rescueMarkerFile, Buffer.from(JSON.stringify(marker)));
 }
 
-export function isSwapCommitted({ layout, fileSystem }: Place): boolean {
+export function isSwapCommitted({ layout, fileSystem }: ClusterFiles): boolean {
   return fileSystem.status(layout.rescueMarkerFile) !== undefined;
 }
 
 /** Returns where the old files are now, or undefined if the directory had none. */
-export function completeSwap(place: Place): string | undefined {
+export function completeSwap(place: ClusterFiles): string | undefined {
   const { layout, fileSystem } = place;
   const marker = readMarker(place);
   const staged = stagedLayout(place);
@@ -103,7 +101,7 @@ export function completeSwap(place: Place): string | undefined {
  * planned a place beside a bind mount, which no rename can reach. The marker of such a release is in
  * `test/compat/releases/0a76e47e/hosts/interrupted`.
  */
-function createAside(place: Place, planned: string): string {
+function createAside(place: ClusterFiles, planned: string): string {
   const copies = dirname(copiesIn(place.layout));
   const aside = actualAside(place, planned);
   try {
@@ -117,13 +115,13 @@ function createAside(place: Place, planned: string): string {
 }
 
 /** Where the old files are, if the swap planned to move them to `planned`. */
-export function actualAside(place: Place, planned: string): string {
+export function actualAside(place: ClusterFiles, planned: string): string {
   const inside = insideData(place, planned);
   const exists = (path: string): boolean => place.fileSystem.status(path) !== undefined;
   return !exists(planned) && exists(inside) ? inside : planned;
 }
 
-function insideData({ layout }: Place, aside: string): string {
+function insideData({ layout }: ClusterFiles, aside: string): string {
   return join(layout.dataDirectory, basename(aside).replace(/^.*\.old-/, 'old-'));
 }
 
@@ -131,7 +129,7 @@ function isAcrossMounts(error: unknown): boolean {
   return error instanceof OmnikvError && hasCode(error.cause ?? {}, 'EXDEV');
 }
 
-function readMarker({ layout: { rescueMarkerFile: path }, fileSystem }: Place) {
+function readMarker({ layout: { rescueMarkerFile: path }, fileSystem }: ClusterFiles) {
   const marker = readIfThere(fileSystem, path, (bytes) => MARKER.safeParse(parseJson(bytes)).data);
   if (marker !== undefined) return marker;
   throw new OmnikvError(
@@ -170,7 +168,7 @@ function copiesIn(layout: ClusterLayout): string {
  * An existing target means that an earlier attempt has made this move. The source may then be the
  * new node's data under the same name. That attempt may have died before its syncs.
  */
-function move({ fileSystem }: Place, from: string, to: string): void {
+function move({ fileSystem }: ClusterFiles, from: string, to: string): void {
   writing(to, () => {
     if (fileSystem.status(to) === undefined) {
       if (fileSystem.status(from) === undefined) return;
@@ -192,12 +190,12 @@ function mountInTheWay(path: string, cause: unknown): OmnikvError {
   return new OmnikvError('OMNIKV_IO', message, { suggestions, cause });
 }
 
-function copy({ fileSystem }: Place, from: string, to: string): void {
+function copy({ fileSystem }: ClusterFiles, from: string, to: string): void {
   ensureDirectory(fileSystem, dirname(to));
   writing(to, () => writeFileAtomically(fileSystem, to, fileSystem.readFile(from)));
 }
 
-function remove({ fileSystem }: Place, path: string): void {
+function remove({ fileSystem }: ClusterFiles, path: string): void {
   removeIfThere(fileSystem, path);
   if (fileSystem.status(dirname(path)) !== undefined)
     writing(path, () => fileSystem.syncDirectory(dirname(path)));

@@ -8,7 +8,8 @@
 
 import { addressBookOf } from '../../../core/cluster/directory/cluster-addresses.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
-import { isRemote, type ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import { isRemote } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import type { CallOptions, Client } from '../../../core/client/index.ts';
 import { errorIdOf, hasCode, OmnikvError } from '../../../core/base/errors.ts';
 import { snapshotFile } from '../../../core/log/storage/index.ts';

@@ -7,7 +7,7 @@
  * every earlier restore of the same backup (D39).
  */
 
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster, ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 import { initCluster, type InitReport } from '../../../core/cluster/init-cluster.ts';
 import { formatEndpoint } from '../../../core/base/endpoint.ts';
 import { withPortOffset, type NetworkConfig } from '../../../core/config/network-config.ts';
@@ -43,13 +43,16 @@ import { packedParts } from './pack-rows.ts';
 import { startOfLog, writeFirstSnapshot } from './restored-log.ts';
 import { RestoredState } from './restored-state.ts';
 import type { StateSource } from './state-source.ts';
+import { withAuthority } from '../../hosts/cluster/feature.ts';
+import { WITH_GATEWAY } from '../../redis/cluster/feature.ts';
 
 export interface RestoreOptions extends ReplacementOptions, KeptAuthorityOptions {
+  readonly features: readonly ClusterFeature[];
   readonly source: StateSource;
   readonly nodeCount: number;
   /** The addresses of node 1, as for `initCluster`. Default: no port is open. */
   readonly network?: NetworkConfig | undefined;
-  /** Lets `start` run a Redis gateway, as for `initCluster`. */
+  /** Lets `start` run a Redis gateway. */
   readonly hasRedis?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The wall clock. Default: `Date.now()`. */
@@ -101,10 +104,13 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   let lacksGateway = level >= REDIS_LEVEL && options.hasRedis !== true;
   const report = await initCluster({
     directory,
+    features: options.features,
     nodeCount,
     network: options.network,
-    hasRedis: options.hasRedis,
-    authority: options.authority,
+    additions: [
+      ...(options.authority === undefined ? [] : [withAuthority(options.authority)]),
+      ...(options.hasRedis === true ? [WITH_GATEWAY] : []),
+    ],
     mode,
     fill: async (cluster) => {
       const { clusterId } = cluster;

@@ -7,7 +7,7 @@
  * backup.
  */
 
-import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { errorIdOf } from '../../../core/base/errors.ts';
 import { checkOverwrite, writeFileAt, type EncryptionKey } from '../object-store/index.ts';
 import { REDIS_DATABASES } from '../../../core/store/kv/model/format-constants.ts';

@@ -14,7 +14,7 @@ import {
   type Authority,
 } from '../certificates/index.ts';
 import type { Phase, PublicAuthority } from '../../../core/store/kv/model/authority.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 
 /** An earlier copy is never overwritten, because a rescue needs it until the rotation has finished. */
 export function requireFreeForCopy(

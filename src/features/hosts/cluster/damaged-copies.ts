@@ -21,8 +21,8 @@ import {
   writeFileAtomically,
   writing,
 } from '../../../core/cluster/directory/cluster-files.ts';
-import { isSettingsCopy } from '../../../core/cluster/directory/file-proofs.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { isSettingsCopy } from './host-files.ts';
+import type { ClusterFiles } from '../../../core/cluster/directory/cluster-handle.ts';
 import { listSetAside } from '../../../core/cluster/directory/move-aside.ts';
 
 const MARK_FILE = 'damaged.json';
@@ -33,8 +33,6 @@ const MARK = z.object({
   damage: z.string(),
   invitation: z.optional(z.string()),
 });
-
-type Directory = Pick<Cluster, 'layout' | 'fileSystem'>;
 
 export interface Mark extends DamagedCopy {
   /** What was found, as an error message. */
@@ -49,7 +47,7 @@ export interface StoredCopy extends Mark {
 }
 
 /** Includes marked data that is still in `data/`, because its move was interrupted. */
-export function listDamagedCopies(directory: Directory): readonly StoredCopy[] {
+export function listDamagedCopies(directory: ClusterFiles): readonly StoredCopy[] {
   const { layout, fileSystem } = directory;
   const isDirectory = (path: string): boolean =>
     reading(path, () => fileSystem.status(path)?.kind === 'directory');
@@ -68,13 +66,13 @@ export function listDamagedCopies(directory: Directory): readonly StoredCopy[] {
 }
 
 /** From now on, the node never starts from this data again. */
-export function markDamaged({ layout, fileSystem }: Directory, mark: Mark): void {
+export function markDamaged({ layout, fileSystem }: ClusterFiles, mark: Mark): void {
   const path = join(layout.nodeDataDirectory(mark.pid), MARK_FILE);
   writeFileAtomically(fileSystem, path, `${JSON.stringify(mark)}\n`);
 }
 
 /** The free space with which a new node can fetch the same state: two snapshots and the log (X13). */
-export function bytesToReplace({ fileSystem }: Directory, path: string): number {
+export function bytesToReplace({ fileSystem }: ClusterFiles, path: string): number {
   const sizeOf = (name: string): number => {
     const folder = join(path, name);
     const files = listIfThere(fileSystem, folder).map((file) => join(folder, file));
@@ -84,14 +82,18 @@ export function bytesToReplace({ fileSystem }: Directory, path: string): number 
 }
 
 /** Whether omnikv gave the copy its place. A user who has copied or renamed it wants to keep it. */
-export function isInOwnPlace({ layout }: Directory, { path, pid }: StoredCopy): boolean {
+export function isInOwnPlace({ layout }: ClusterFiles, { path, pid }: StoredCopy): boolean {
   const parent = dirname(path);
   const isAside = /(?:^|\.)old-\d{8}T\d{6}(?:-\d+)?$/.test(basename(parent));
   return basename(path) === `node${pid}` && (isAside || parent === layout.dataDirectory);
 }
 
 /** Deletes the log and the snapshots. The mark stays, because it records the replacement. */
-export function deleteContents({ fileSystem }: Directory, path: string, own: DataContents): void {
+export function deleteContents(
+  { fileSystem }: ClusterFiles,
+  path: string,
+  own: DataContents,
+): void {
   // A half-deleted log could pass for a shorter one, but nothing opens data without an identity (P10).
   removeIfThere(fileSystem, join(path, 'IDENTITY'));
   writing(path, () => fileSystem.syncDirectory(path));
@@ -103,7 +105,7 @@ export function deleteContents({ fileSystem }: Directory, path: string, own: Dat
  * Deletes a copy that has moved aside, with the settings and keys that moved with it. `own` lists the
  * node's files in it. Any other file stays, and so does its folder.
  */
-export function deleteCopy(directory: Directory, { path }: StoredCopy, own: DataContents): void {
+export function deleteCopy(directory: ClusterFiles, { path }: StoredCopy, own: DataContents): void {
   const { layout, fileSystem } = directory;
   const parent = dirname(path);
   const hasMoved = parent !== layout.dataDirectory;

@@ -6,17 +6,18 @@ import { formatEndpoint, type TcpEndpoint } from '../../../core/base/endpoint.ts
 import { OmnikvError, type ErrorId } from '../../../core/base/errors.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
 import { readCredentials } from '../certificates/credentials.ts';
-import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { enrolmentOffer } from '../founding/index.ts';
-import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { realScheduler, sleep } from '../../../core/base/platform/node/real-time.ts';
 import { PORT_SERVICES } from '../port-services/index.ts';
 import { callWithPsk } from '../port/psk-call.ts';
 import { findRemains } from '../../../core/cluster/init-cluster.ts';
+import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
+import { placeAt } from '../../../core/cluster/directory/find-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 
 export interface Enrolment {
   readonly directory: string;
+  readonly features: readonly ClusterFeature[];
   readonly members: readonly TcpEndpoint[];
   /** Derived from the token. */
   readonly key: Uint8Array;
@@ -38,9 +39,10 @@ const FINAL: ReadonlySet<ErrorId> = new Set([
  * Whether the directory has a credential from an earlier enrolment. Throws `OMNIKV_CLUSTER_EXISTS`
  * if it belongs to a node or to another client, whose files an enrolment would move aside.
  */
-export function isEnrolled(directory: string): boolean {
-  const layout = new ClusterLayout({ directory, fileSystem });
-  const remains = findRemains(layout, fileSystem);
+export function isEnrolled({ directory, features }: Enrolment): boolean {
+  const place = placeAt(directory, features);
+  const { layout } = place;
+  const remains = findRemains(place);
   const inUse = (holder: string): OmnikvError =>
     new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${directory} is the directory of ${holder}`, {
       suggestions: ['Omit --members to use its credential, or name an empty directory with --dir.'],
@@ -59,18 +61,18 @@ export function isEnrolled(directory: string): boolean {
  * `OMNIKV_UNREACHABLE` if a later attempt may succeed.
  */
 export async function enrolOnce(enrolment: Enrolment, signal: AbortSignal): Promise<string> {
-  const { directory, members, key, name } = enrolment;
+  const { directory, features, members, key, name } = enrolment;
   const service = PORT_SERVICES.enrolment;
   const request = service.request.encode({ name });
   const call = { name: service.name, key, request, scheduler: realScheduler };
   const reasons: string[] = [];
-  isEnrolled(directory);
+  isEnrolled(enrolment);
   for (const endpoint of members) {
     if (signal.aborted) break;
     try {
       const response = await callWithPsk({ ...call, endpoint, timeoutMs: ASK_MS });
       const { invitation } = service.response.decode(response);
-      const join = { directory, invitation, replacesExisting: true, timeoutMs: ASK_MS };
+      const join = { directory, features, invitation, replacesExisting: true, timeoutMs: ASK_MS };
       return (await joinCluster(join)).clusterId;
     } catch (error) {
       if (!(error instanceof OmnikvError) || FINAL.has(error.code)) throw error;

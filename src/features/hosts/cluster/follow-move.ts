@@ -15,7 +15,7 @@ import { formatEndpoint, isWildcard, type TcpEndpoint } from '../../../core/base
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { reading, writeSettings } from '../../../core/cluster/directory/cluster-files.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 
 interface CommandLine {
   readonly members: readonly TcpEndpoint[];

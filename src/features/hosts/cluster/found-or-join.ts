@@ -10,7 +10,6 @@
 
 import { existsSync } from 'node:fs';
 
-import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { formatEndpoint } from '../../../core/base/endpoint.ts';
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
@@ -31,11 +30,11 @@ import {
   writeFileAtomically,
 } from '../../../core/cluster/directory/cluster-files.ts';
 import { listDamagedCopies } from './damaged-copies.ts';
-import { findCluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { findCluster, placeAt } from '../../../core/cluster/directory/find-cluster.ts';
 import { followMove } from './follow-move.ts';
-import { logRedisFiles } from '../../redis/cluster/redis-files.ts';
 import { clusterNames, ownerOf, requireNames } from '../../../core/cluster/directory/own-files.ts';
 import { findRemains, initCluster } from '../../../core/cluster/init-cluster.ts';
+import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import { joinCluster, pendingKeys, rejoinIfPassedOver } from './join-cluster.ts';
 import {
   ASK_MS,
@@ -49,33 +48,35 @@ import {
 export interface FoundOrJoinOptions extends MemberOptions {
   /** Whether `network.listen` comes from `--listen`, and is not the default. */
   readonly isListenGiven: boolean;
+  /** Called after this process has founded a new, empty cluster. */
+  readonly onFounded: () => void;
 }
 
 /** Resolves when the directory holds a node. Waits for as long as the other nodes require. */
 export async function foundOrJoin(options: FoundOrJoinOptions): Promise<void> {
-  const { directory, members } = options;
-  const layout = new ClusterLayout({ directory, fileSystem });
+  const { directory, features, members } = options;
+  const place = placeAt(directory, features);
+  const { layout } = place;
   const { foundingFile } = layout;
-  const place = { layout, fileSystem };
   if (existsSync(layout.clusterFile)) {
-    followMove(findCluster({ directory }), options);
-    await rejoinIfPassedOver(findCluster({ directory }));
+    followMove(findCluster({ directory, features }), options);
+    await rejoinIfPassedOver(findCluster({ directory, features }));
   } else {
     requireNames(place, clusterNames(place));
-    if (!existsSync(foundingFile) && pendingKeys(layout).length === 0) requireEmpty(layout);
+    if (!existsSync(foundingFile) && pendingKeys(layout).length === 0) requireEmpty(place);
     ensureDirectory(fileSystem, layout.configDirectory);
     writeFileAtomically(fileSystem, foundingFile, new Uint8Array());
-    await waitForNode(new EmptyNode(options, layout), options);
+    await waitForNode(new EmptyNode(options, place), options);
   }
   // A node that has once been the whole list may have taken writes, and must keep serving.
   if (members.length === 1) removeIfThere(fileSystem, layout.founderFile(FOUNDER));
   if (ownerOf(place, foundingFile) === 'own') removeIfThere(fileSystem, foundingFile);
 }
 
-function requireEmpty(layout: ClusterLayout): void {
-  const remains = findRemains(layout, fileSystem);
+function requireEmpty(place: Place): void {
+  const remains = findRemains(place);
   if (remains.length === 0) return;
-  const message = `${layout.directory} holds ${remains.join(', ')}, but no config/cluster.toml`;
+  const message = `${place.layout.directory} holds ${remains.join(', ')}, but no config/cluster.toml`;
   throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', message, {
     suggestions: ['Put that file back, or empty the directory so that it joins as a new node.'],
   });
@@ -85,14 +86,14 @@ class EmptyNode implements WaitingNode {
   readonly isDamaged = false;
   readonly services: readonly PskService[];
   readonly #options: FoundOrJoinOptions;
-  readonly #layout: ClusterLayout;
+  readonly #place: Place;
   readonly #own: Question;
   #isInstalling = false;
   readonly #reason = new LastReason();
 
-  constructor(options: FoundOrJoinOptions, layout: ClusterLayout) {
+  constructor(options: FoundOrJoinOptions, place: Place) {
     this.#options = options;
-    this.#layout = layout;
+    this.#place = place;
     const address = formatEndpoint(options.network.advertise);
     this.#own = { address, members: options.members.map(formatEndpoint) };
     const offer = withToken(options.key, undefined);
@@ -106,7 +107,7 @@ class EmptyNode implements WaitingNode {
   }
 
   isSuperseded(): boolean {
-    return existsSync(this.#layout.clusterFile);
+    return existsSync(this.#place.layout.clusterFile);
   }
 
   #answer(question: Question): Answer {
@@ -125,19 +126,20 @@ class EmptyNode implements WaitingNode {
   }
 
   get #damagedCopy(): string | undefined {
-    return listDamagedCopies({ layout: this.#layout, fileSystem })[0]?.path;
+    return listDamagedCopies(this.#place)[0]?.path;
   }
 
   /** Returns true once the directory holds a node. */
   async #perform(step: Step): Promise<boolean> {
     if (this.isSuperseded()) return true;
     if (step.kind === 'wait') return this.#wait(step.reason);
-    const { directory, network, logger } = this.#options;
+    const { directory, features, network, logger } = this.#options;
     this.#isInstalling = true;
     if (step.kind === 'found') {
       logger.info('founding');
       const { clusterId } = await initCluster({
         directory,
+        features,
         nodeCount: 1,
         mode: 'replace',
         network,
@@ -147,14 +149,14 @@ class EmptyNode implements WaitingNode {
         },
       });
       logger.info('founded', { clusterId });
-      logRedisFiles(directory, logger);
+      this.#options.onFounded();
       return true;
     }
     try {
       logger.info('joining');
       const { invitation } = step;
       const join = { directory, invitation, network, replacesExisting: true, timeoutMs: ASK_MS };
-      const { clusterId, pid } = await joinCluster(join);
+      const { clusterId, pid } = await joinCluster({ ...join, features });
       logger.info('joined', { clusterId, node: pid });
       return true;
     } catch (error) {

@@ -8,7 +8,7 @@
  */
 
 import { existsSync, readFileSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 import { advice, again } from '../../../core/base/advice/index.ts';
 import {
@@ -47,7 +47,12 @@ import {
   renewIdentity,
   requireSeparate,
 } from '../../../core/cluster/directory/cluster-identity.ts';
-import type { Cluster, ClusterEnvironment } from '../../../core/cluster/directory/find-cluster.ts';
+import type {
+  Cluster,
+  ClusterEnvironment,
+  ClusterFeature,
+  Place,
+} from '../../../core/cluster/directory/cluster-handle.ts';
 import { writeIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
 import { writeGuestDirectory } from './guest-directory.ts';
 import { planDisks, reserveDisks, takeDisk } from '../../../core/cluster/directory/node-disks.ts';
@@ -55,10 +60,10 @@ import {
   clusterNames,
   listEntries,
   nodeNames,
-  requireKeyNames,
   requireNames,
   type Entry,
 } from '../../../core/cluster/directory/own-files.ts';
+import { requireKeyNames } from './host-files.ts';
 import { prepareSocketDirectory } from '../../../core/cluster/directory/socket-directory.ts';
 import {
   findRemains,
@@ -70,10 +75,12 @@ import { findFailure } from '../../../core/cluster/processes/node-failure.ts';
 import { forgetNode } from '../../../core/cluster/processes/node-process.ts';
 import { callWithPsk } from '../port/psk-call.ts';
 import type { OnStep } from '../../../core/admin/nodes/managed-cluster.ts';
+import { placeAt } from '../../../core/cluster/directory/find-cluster.ts';
 import { redeemInvitation } from './redeem-invitation.ts';
 
 export interface JoinOptions {
   readonly directory: string;
+  readonly features: readonly ClusterFeature[];
   /** As `omnikv invite` printed it. */
   readonly invitation: string;
   /** The addresses of a new node; undefined for a client. */
@@ -121,25 +128,25 @@ export async function joinCluster(
   const token = parseInvitation(options.invitation);
   const environment: ClusterEnvironment = socketSurroundings();
   requireSystem(environment.platform);
-  const layout = new ClusterLayout({ directory: resolve(options.directory), fileSystem });
-  const before: Cluster = { layout, clusterId: '', pids: [], environment, fileSystem };
+  const place = placeAt(options.directory, options.features);
+  const before: Cluster = { ...place, clusterId: '', pids: [], environment };
   await requireUsable(before, options);
-  const { welcome, privateKey } = await redeemWithStoredKey(layout, options, callNode);
+  const { welcome, privateKey } = await redeemWithStoredKey(place, options, callNode);
   const report = await install(before, welcome, { ...options, privateKey, given: token.seeds });
   // A key that outlived the node's data could ask for the same id again (M16).
-  for (const path of pendingKeys(layout)) removeIfThere(fileSystem, path);
+  for (const path of pendingKeys(place.layout)) removeIfThere(fileSystem, path);
   return report;
 }
 
 /** Changes no file of a node. A later call with the same invitation gets the same id (M16). */
 export async function redeemWithStoredKey(
-  layout: ClusterLayout,
+  place: Place,
   options: Pick<JoinOptions, 'invitation' | 'network' | 'onStep' | 'timeoutMs'>,
   callNode = callWithPsk,
 ): Promise<{ readonly welcome: Welcome; readonly privateKey: string }> {
   const { network, onStep, timeoutMs = DEFAULT_JOIN_TIMEOUT_MS } = options;
   const token = parseInvitation(options.invitation);
-  const keyFile = join(dirname(layout.authorityFile), `join-${token.id}.key`);
+  const keyFile = join(dirname(place.layout.authorityFile), `join-${token.id}.key`);
   // An existing key is that of an earlier call, whose outcome is unknown.
   let mayBeAccepted = existsSync(keyFile);
   createKeyFile(keyFile, createKey().privateKey);
@@ -154,7 +161,7 @@ export async function redeemWithStoredKey(
     if (!mayBeAccepted) {
       removeIfThere(fileSystem, keyFile);
       removeIfEmpty(dirname(keyFile));
-    } else writeIgnoreFiles(layout);
+    } else writeIgnoreFiles(place);
     throw error;
   });
   return { welcome, privateKey };
@@ -166,7 +173,7 @@ export async function redeemWithStoredKey(
  * so if the directory holds several nodes, or if the cluster rejects the invitation.
  */
 export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport | undefined> {
-  const { layout } = cluster;
+  const { layout, features } = cluster;
   const [pid, ...others] = cluster.pids;
   if (pid === undefined || others.length > 0 || !(await wasRemoved(cluster, pid))) return undefined;
   const path = layout.invitationFile(pid);
@@ -177,7 +184,13 @@ export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport |
   const placement = placementOf(config);
   const invitation = reading(path, () => readFileSync(path, 'utf8'));
   try {
-    return await joinCluster({ directory: layout.directory, invitation, network, placement });
+    return await joinCluster({
+      directory: layout.directory,
+      features,
+      invitation,
+      network,
+      placement,
+    });
   } catch (error) {
     // The invitation stays used if the node was a member.
     if (errorIdOf(error) === 'OMNIKV_INVITATION_REJECTED') return undefined;
@@ -193,7 +206,7 @@ async function requireUsable(cluster: Cluster, options: JoinOptions): Promise<vo
   const hasMarker = existsSync(layout.clusterFile);
   const isInterrupted = !hasMarker && pendingKeys(layout).length > 0;
   const inTheWay = options.network === undefined ? otherCredential(cluster) : [];
-  const remains = [...findRemains(layout, fileSystem), ...inTheWay.map(({ name }) => name)];
+  const remains = [...findRemains(cluster), ...inTheWay.map(({ name }) => name)];
   if (remains.length === 0) return;
   await requireNoneRunning(cluster);
   if (options.network !== undefined) requireReplaceable(cluster);
@@ -250,7 +263,7 @@ async function install(
   const credentials = options.privateKey + welcome.certificate;
   const report = { directory, clusterId, offer, pid: node?.pid, seeds };
   if (node !== undefined) requireNames(before, nodeNames(layout, node.pid));
-  writeIgnoreFiles(layout);
+  writeIgnoreFiles(before);
   if (node === undefined) {
     const movedTo = await replaceExisting(before, otherCredential(before));
     const pem = credentials + welcome.authorityCertificate;

@@ -59,7 +59,8 @@ import {
   markDamaged,
   type StoredCopy,
 } from './damaged-copies.ts';
-import { findCluster, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { findCluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { requireReplaceable } from '../../../core/cluster/init-cluster.ts';
 import { joinCluster, pendingKeys } from './join-cluster.ts';
 import { forgetNode, forgetProcess } from '../../../core/cluster/processes/node-process.ts';
@@ -92,7 +93,7 @@ const RETIRING_ENDS =
  * members have no quorum. Throws `OMNIKV_CORRUPT_DATA` if the node may not replace itself.
  */
 export async function replaceIfDamaged(options: ReplaceDamagedOptions): Promise<void> {
-  const cluster = findCluster({ directory: options.directory });
+  const cluster = findCluster({ directory: options.directory, features: options.features });
   const { layout, fileSystem, clusterId } = cluster;
   const [pid, ...others] = cluster.pids;
   if (pid === undefined) return;
@@ -247,6 +248,7 @@ class WaitingDamagedNode implements WaitingNode {
     try {
       const { pid, movedTo } = await joinCluster({
         directory,
+        features: cluster.features,
         invitation,
         network,
         placement: placementOf(config),

@@ -21,7 +21,7 @@ import {
 import { sleep } from '../../../core/base/platform/node/real-time.ts';
 import { removeIfThere } from '../../../core/cluster/directory/cluster-files.ts';
 import { listDamagedCopies, markDamaged } from './damaged-copies.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { requireReplaceable } from '../../../core/cluster/init-cluster.ts';
 import { pendingKeys, redeemWithStoredKey } from './join-cluster.ts';
 import { askForReplacement, hasRetired } from './replace-damaged.ts';
@@ -98,7 +98,7 @@ class LiveReplacement {
   async #redeem(invitation: string) {
     const { cluster, own, options } = this.#place;
     const join = { invitation, network: options.network, timeoutMs: ASK_MS };
-    const { welcome } = await redeemWithStoredKey(cluster.layout, join);
+    const { welcome } = await redeemWithStoredKey(cluster, join);
     const objection = whyNotReplaced(own, welcome);
     // Such a key would let a later start mistake the files for those of an unfinished join.
     if (objection !== undefined)

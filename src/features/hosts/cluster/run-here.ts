@@ -19,10 +19,10 @@ import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import type { Companion, Restart } from '../../../core/base/companion.ts';
 import type { Replacer } from '../../../core/base/live-node.ts';
-import { isSupervisedNode } from '../../backup/cluster/archiver-record.ts';
 import { ensureDirectory } from '../../../core/cluster/directory/cluster-files.ts';
 import { renewIdentity } from '../../../core/cluster/directory/cluster-identity.ts';
-import { withResolvedLinks, type Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import { withResolvedLinks } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { refreshIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
 import { prepareSocketDirectory } from '../../../core/cluster/directory/socket-directory.ts';
 import { requireValid } from '../../../core/cluster/directory/validate-cluster.ts';
@@ -31,6 +31,7 @@ import { checkCopy } from '../../../core/cluster/processes/copied-cluster.ts';
 import { dataError } from '../../../core/cluster/processes/launch-nodes.ts';
 import { inspectNodes, isLive } from '../../../core/cluster/processes/node-process.ts';
 import { findServer } from '../../../core/cluster/processes/spawn-node.ts';
+import { wasSupervised } from '../../../core/cluster/directory/node-ports.ts';
 
 export interface RunHereOptions {
   /** May be omitted if the directory holds only one node. */
@@ -179,14 +180,14 @@ async function prepare(cluster: Cluster, pid: number): Promise<void> {
   if (own !== undefined && isLive(own)) {
     const message = `node ${pid} is already running (process ${own.osPid})`;
     const remedy =
-      nodes.length > 1 || isSupervisedNode(cluster, pid)
+      nodes.length > 1 || wasSupervised(cluster, pid)
         ? stopNodes(pid)
         : advice`That process has no supervisor. Stop it with ${{ kind: 'stopUnsupervised' }}, and then run ${startNodes(pid)}`;
     throw new OmnikvError('OMNIKV_DATA_IN_USE', message, { suggestions: [remedy] });
   }
   const isAnyNodeRunning = nodes.some(({ process }) => process.kind !== 'down');
   ensureDirectory(fileSystem, layout.runDirectory);
-  refreshIgnoreFiles(layout);
+  refreshIgnoreFiles(cluster);
   await prepareSocketDirectory(cluster, { isAnyNodeRunning });
   // A single node has no other copy to disagree with, and a volume that is attached to another
   // machine looks like a copy.

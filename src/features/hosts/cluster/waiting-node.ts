@@ -8,6 +8,7 @@ import { MAX_PENDING_HANDSHAKES } from '../../../core/base/limits.ts';
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { realScheduler, sleep } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
+import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 import type { ServiceRow } from '../port-services/index.ts';
 import { serveHealth } from '../port/health-server.ts';
 import { callWithPsk } from '../port/psk-call.ts';
@@ -16,6 +17,7 @@ import { TlsListener } from '../port/tls-listener.ts';
 
 export interface MemberOptions {
   readonly directory: string;
+  readonly features: readonly ClusterFeature[];
   readonly members: readonly TcpEndpoint[];
   /** `advertise` is one of `members`. */
   readonly network: NetworkConfig;

@@ -11,12 +11,11 @@ import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import type { Client } from '../../../core/client/index.ts';
 import { fileVersionOf } from '../../../core/cluster/directory/cluster-addresses.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
-import {
-  isRemote,
-  locateCluster,
-  type ClusterLocation,
-  type RemoteCluster,
-} from '../../../core/cluster/directory/find-cluster.ts';
+import { isRemote, locateCluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type {
+  ClusterLocation,
+  RemoteCluster,
+} from '../../../core/cluster/directory/cluster-handle.ts';
 import { removeGroupAccess } from '../kubernetes/group-access.ts';
 import type { Enrolment } from './enrol.ts';
 import { keepCredential, type Contact, type Step } from '../renewal/credential-keeper.ts';
@@ -102,12 +101,12 @@ async function locateEnrolled(
 ): Promise<ClusterLocation | undefined> {
   // Joining needs the modules that start processes, which a gateway should not load.
   const { enrol, isEnrolled } = await import('./enrol.ts');
-  const { directory } = enrolment;
-  const needsCredential = !isEnrolled(directory);
-  removeGroupAccess(directory);
+  const { directory, features } = enrolment;
+  const needsCredential = !isEnrolled(enrolment);
+  removeGroupAccess(directory, features);
   const onWait = (problem: string): void => logger.warn(PROBLEMS.enrol.event, { problem });
   if (needsCredential) await enrol(enrolment, { signal, onWait });
-  return signal.aborted ? undefined : locateCluster({ directory });
+  return signal.aborted ? undefined : locateCluster({ directory, features });
 }
 
 /** The time that a client spends with one cluster. */
@@ -228,7 +227,7 @@ class Tenure {
     this.#options.logger.info('enrolled-again', { name: enrolment.name });
     return clusterId === this.#cluster.clusterId
       ? undefined
-      : locateCluster({ directory: enrolment.directory });
+      : locateCluster({ directory: enrolment.directory, features: enrolment.features });
   }
 
   async #sleep(durationMs: number): Promise<void> {

@@ -7,11 +7,11 @@ import { chmodSync, lstatSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 import { hasCode } from '../../../core/base/errors.ts';
-import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
-import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { writing } from '../../../core/cluster/directory/cluster-files.ts';
 import { isIgnoreFile } from '../../../core/cluster/directory/ignore-files.ts';
 import { FOLDERS, listEntries } from '../../../core/cluster/directory/own-files.ts';
+import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
+import { placeAt } from '../../../core/cluster/directory/find-cluster.ts';
 
 const GROUP_WRITE = 0o020;
 const OTHERS_WRITE = 0o002;
@@ -23,8 +23,8 @@ const OWNER_BITS = 0o700;
  * belongs to another user, or that everyone may write, keeps its mode. Symbolic links are not followed.
  * The cluster directory itself is left alone, because it is usually the root of the volume.
  */
-export function removeGroupAccess(directory: string): number {
-  const place = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
+export function removeGroupAccess(directory: string, features: readonly ClusterFeature[]): number {
+  const place = placeAt(directory, features);
   const counts = FOLDERS.map((folder) => {
     const path = join(directory, folder);
     return whileOwned(path, (mode) => {

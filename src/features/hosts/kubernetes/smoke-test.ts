@@ -24,6 +24,7 @@ import { connectToCluster, locateCluster } from '../../../core/cluster/index.ts'
 import { KvHandle } from '../../../core/client/kv/kv-handle.ts';
 import { inClusterApi } from './in-cluster-api.ts';
 import { findOutdated } from './update-pods.ts';
+import { hostsClusterFeature } from '../cluster/feature.ts';
 
 const TIMEOUT_MS = 90_000;
 
@@ -45,14 +46,16 @@ async function checkPods(): Promise<void> {
 }
 
 async function checkNodes(directory: string): Promise<void> {
+  const features = [hostsClusterFeature];
   const enrolment = {
     directory,
+    features,
     members: parseMemberList(members),
     key: keyOfToken(readFileSync(tokenFile, 'utf8')),
     name: SMOKE_TEST_OFFER.name,
   };
   await enrol(enrolment, { signal: new AbortController().signal, onWait: log });
-  const kv = new KvHandle(await connectToCluster(locateCluster({ directory })), {});
+  const kv = new KvHandle(await connectToCluster(locateCluster({ directory, features })), {});
   await kv.put(key, value);
   if ((await kv.get(key)) !== value) fail('the nodes have returned another value');
   await kv.delete(key);

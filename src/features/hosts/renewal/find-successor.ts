@@ -14,7 +14,7 @@ import { PORT_SERVICES } from '../port-services/index.ts';
 import { callNode, type NodeAnswer } from '../port/node-service.ts';
 import { knownAddresses } from '../../../core/cluster/directory/cluster-addresses.ts';
 import { reading } from '../../../core/cluster/directory/cluster-files.ts';
-import type { RemoteCluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { RemoteCluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { isTransient } from './error-kinds.ts';
 import { replaceClientFile } from './renew-credentials.ts';
 

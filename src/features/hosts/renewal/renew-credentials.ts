@@ -13,7 +13,7 @@ import { callNode } from '../port/node-service.ts';
 import { knownAddresses } from '../../../core/cluster/directory/cluster-addresses.ts';
 import type { OnStep } from '../../../core/admin/nodes/managed-cluster.ts';
 import { waitNotice } from '../../../core/admin/nodes/wait-notice.ts';
-import type { RemoteCluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { RemoteCluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { isTransient } from './error-kinds.ts';
 import { replaceContent } from '../../../core/cluster/directory/cluster-files.ts';
 

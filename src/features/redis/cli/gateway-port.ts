@@ -9,9 +9,8 @@ import { locateCluster, type Cluster, type ReachedCluster } from '../../../core/
 import type { JoinReport } from '../../hosts/cluster/join-cluster.ts';
 import { gatewayNetwork } from '../cluster/gateway-network.ts';
 import { configurePort, planPort, type WantedPort } from '../cluster/port-setup.ts';
-import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { readRedisConfig } from '../../../core/config/redis-config.ts';
-import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
+import type { ClusterFeature, Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import { gatewayConfigOf } from './gateway-flags.ts';
 import { renderGatewayStart } from './redis-gateway.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
@@ -98,11 +97,10 @@ export interface GatewayPlan {
 
 /** Runs before the invitation is redeemed, so that a port which cannot be served does not waste it. */
 export async function planGateway(
-  directory: string,
+  place: Place,
   wanted: WantedPort,
   { isNode, mayStart }: { readonly isNode: boolean; readonly mayStart: boolean },
 ): Promise<GatewayPlan> {
-  const place = { layout: new ClusterLayout({ directory, fileSystem }), fileSystem };
   const config = await planPort(place, wanted);
   // A client has no authority that could issue a certificate.
   if (!isNode) gatewayNetwork(config, undefined);
@@ -116,8 +114,9 @@ export async function setUpGateway(
   output: Output,
   { directory, pid }: JoinReport,
   plan: GatewayPlan | undefined,
+  features: readonly ClusterFeature[],
 ): Promise<JsonObject> {
-  const cluster = gatewayDirectoryOf(locateCluster({ directory }))!;
+  const cluster = gatewayDirectoryOf(locateCluster({ directory, features }))!;
   const isClient = pid === undefined;
   if (plan === undefined) {
     if (isClient && isGatewayConfigured(cluster))

@@ -17,7 +17,7 @@ import {
   type TcpEndpoint,
 } from '../../../core/base/endpoint.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 
 export interface GatewayNetwork {
   readonly listen: TcpEndpoint;

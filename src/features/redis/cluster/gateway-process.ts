@@ -11,8 +11,8 @@ import {
   type Started,
   type StopOutcome,
 } from '../../../core/cluster/companions/companion-process.ts';
-import type { Cluster, Place } from '../../../core/cluster/directory/find-cluster.ts';
-import { gatewayNames } from '../../../core/cluster/directory/own-files.ts';
+import type { Cluster, Place } from '../../../core/cluster/directory/cluster-handle.ts';
+import { gatewayNames } from './gateway-files.ts';
 import {
   findGateway,
   isGatewayConfigured,

@@ -9,12 +9,12 @@ import { socketSurroundings } from '../../../core/base/platform/surroundings.ts'
 import type { ProcessIdentity } from '../../../core/base/platform/ports/processes.ts';
 import { readRecord, writeRecord } from '../../../core/cluster/directory/companion-record.ts';
 import { removeIfThere } from '../../../core/cluster/directory/cluster-files.ts';
-import {
-  isRemote,
-  type Cluster,
-  type ClusterLocation,
-  type Place,
-} from '../../../core/cluster/directory/find-cluster.ts';
+import { isRemote } from '../../../core/cluster/directory/find-cluster.ts';
+import type {
+  Cluster,
+  ClusterLocation,
+  Place,
+} from '../../../core/cluster/directory/cluster-handle.ts';
 
 export interface GatewayAddress {
   /** The absolute path of the Unix socket. */
@@ -50,9 +50,11 @@ const FILE = z.extend(PROCESS, {
  */
 export function gatewayDirectoryOf(location: ClusterLocation): Cluster | undefined {
   if (!isRemote(location)) return location;
-  const { layout, clusterId } = location;
+  const { layout, clusterId, features } = location;
   const environment = socketSurroundings();
-  return layout && { layout, clusterId, pids: [], environment, fileSystem: nodeFileSystem };
+  return (
+    layout && { layout, clusterId, pids: [], environment, fileSystem: nodeFileSystem, features }
+  );
 }
 
 export function writeGatewayRecord(cluster: Place, record: GatewayRecord): void {

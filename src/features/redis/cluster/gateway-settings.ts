@@ -15,7 +15,7 @@ import {
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../core/base/limits.ts';
 import { reading } from '../../../core/cluster/directory/cluster-files.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { gatewayNetwork, isLoopback, type GatewayNetwork } from './gateway-network.ts';
 
 export interface GatewaySettings {

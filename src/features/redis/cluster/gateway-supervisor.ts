@@ -6,7 +6,7 @@ import { SHUTDOWN_GRACE_MS } from '../../../core/base/limits.ts';
 import type { RedisConfig } from '../../../core/config/redis-config.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { CompanionSupervisor } from '../../../core/cluster/companions/companion-supervisor.ts';
-import type { Cluster } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { waitUntilGone } from '../../../core/cluster/processes/node-process.ts';
 import { GATEWAY } from './gateway-process.ts';
 import { findGateway } from './gateway-record.ts';

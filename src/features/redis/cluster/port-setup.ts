@@ -18,9 +18,10 @@ import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../core/b
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import { bind } from '../../hosts/port/bind.ts';
 import { readIfThere, writeSettings } from '../../../core/cluster/directory/cluster-files.ts';
-import type { Cluster, Place } from '../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster, Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import { writeIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
-import { requireGatewayNames, requireNames } from '../../../core/cluster/directory/own-files.ts';
+import { requireGatewayNames } from './gateway-files.ts';
+import { requireNames } from '../../../core/cluster/directory/own-files.ts';
 import { requireUnlisted } from '../../../core/cluster/directory/package-files.ts';
 import { gatewayNetwork } from './gateway-network.ts';
 import { findGateway } from './gateway-record.ts';
@@ -61,7 +62,7 @@ export async function configurePort(cluster: Cluster, wanted: WantedPort): Promi
       ? undefined
       : (config.passwordFile ?? join(layout.directory, PASSWORD_FILE));
   if (passwordFile !== undefined && config.passwordFile === undefined) {
-    writeIgnoreFiles(layout);
+    writeIgnoreFiles(cluster);
     createKeyFile(passwordFile, `${randomBytes(16).toString('hex')}\n`);
     text = withSetting(text, 'password_file', PASSWORD_FILE);
   }

@@ -8,7 +8,7 @@ import { advice, again, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { DEFAULT_SNAPSHOT_TIMEOUT_MS } from '../../../core/base/limits.ts';
 import { printable } from '../../../core/base/text.ts';
-import type { ClusterLocation } from '../../../core/cluster/directory/find-cluster.ts';
+import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { openNewSnapshot, saveBackup, unlessBackupOf } from '../../backup/snapshots/index.ts';
 import { syncDirectoryIfPossible } from '../../../core/files/synced-file.ts';
 import {

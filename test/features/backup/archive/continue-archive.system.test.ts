@@ -11,12 +11,13 @@ import { MockBucket } from '../../../support/mock-bucket.ts';
 import { useS3Endpoint } from '../../../support/s3-server.ts';
 import { TempCluster } from '../../../support/temp-cluster.ts';
 import { until, wallClockMs } from '../../../support/until.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 /** No other test uses this loopback address, so none can take the port during the restore. */
 const HOST = '127.0.0.137';
 const LOCATION = 's3://acme/shop';
 const cluster = new TempCluster();
-const location = () => findCluster({ directory: cluster.directory });
+const location = () => findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory });
 
 beforeAll(async () => {
   const [port] = await freePorts(1);

@@ -17,6 +17,7 @@ import { RestoredState } from '../../../../src/features/backup/snapshots/restore
 import { sortRecords } from '../../../../src/features/transfer/import/sort-records.ts';
 import { StateKeys } from '../../../../src/features/transfer/import/state-keys.ts';
 import { ArchivedWorld, restored, START_MS } from './archived-world.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 let cluster: ArchivedWorld;
 const states: ArchivedWorld['state'][] = [];
@@ -63,6 +64,7 @@ it('a restored node counts the time until its first start, although no key has a
   const directory = join(cluster.root, 'restored');
   const source = await latest();
   await restoreCluster({
+    features: CLUSTER_FEATURES,
     nodeCount: 1,
     mode: 'new',
     nowMs: START_MS,

@@ -7,11 +7,13 @@ import { join } from 'node:path';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { storeFlags } from '../../../../src/features/backup/cluster/archiver-supervisor.ts';
-import { findCluster, type Cluster } from '../../../../src/core/cluster/directory/find-cluster.ts';
+import { findCluster } from '../../../../src/core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../../src/core/cluster/directory/cluster-handle.ts';
 import { initCluster } from '../../../../src/core/cluster/init-cluster.ts';
 import { ArchiveKeeper } from '../../../../src/features/backup/archiver/archive-keeper.ts';
 import type { LogPage } from '../../../../src/features/backup/archive/model/ports.ts';
 import { ArchivedWorld, restored } from './archived-world.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 const ignore = (): void => undefined;
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
@@ -19,8 +21,8 @@ const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 async function withStoppedCluster(settings: string, use: (cluster: Cluster) => Promise<void>) {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-kept-'));
   try {
-    await initCluster({ directory, nodeCount: 1, mode: 'new' });
-    const cluster = findCluster({ directory });
+    await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' });
+    const cluster = findCluster({ features: CLUSTER_FEATURES, directory });
     writeFileSync(cluster.layout.backupConfigFile, settings);
     await use(cluster);
   } finally {

@@ -9,7 +9,7 @@ import {
   readMountPoints,
   storeMountPoint,
 } from '../../../../src/features/backup/cluster/backup-disks.ts';
-import type { Cluster } from '../../../../src/core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../../src/core/cluster/directory/cluster-handle.ts';
 import { MountGuard } from '../../../../src/features/backup/archive/mount-guard.ts';
 import { DirectoryStore } from '../../../../src/features/backup/object-store/directory-store.ts';
 import type { ObjectStore } from '../../../../src/features/backup/object-store/store.ts';

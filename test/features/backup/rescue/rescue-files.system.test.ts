@@ -30,6 +30,8 @@ import {
   RescueHold,
 } from '../../../../src/features/backup/rescue/rescue-hold.ts';
 import { initCluster } from '../../../../src/core/cluster/index.ts';
+import { placeAt } from '../../../../src/core/cluster/directory/find-cluster.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 
@@ -53,10 +55,15 @@ function filesIn(directory: string): readonly string[] {
 }
 
 async function rescue(directory: string): Promise<string | undefined> {
-  requireSwappable(directory, { nodeCount: 1, sources: [] });
-  const hold = await RescueHold.take(directory);
+  requireSwappable(placeAt(directory, CLUSTER_FEATURES), { nodeCount: 1, sources: [] });
+  const hold = await RescueHold.take(placeAt(directory, CLUSTER_FEATURES));
   try {
-    await initCluster({ directory: hold.staged.directory, nodeCount: 1, mode: 'new' });
+    await initCluster({
+      features: CLUSTER_FEATURES,
+      directory: hold.staged.directory,
+      nodeCount: 1,
+      mode: 'new',
+    });
     return await hold.swap(() => undefined);
   } finally {
     await hold.release();
@@ -65,11 +72,16 @@ async function rescue(directory: string): Promise<string | undefined> {
 
 it('a rescue leaves all other files in data/ and data/rescue/, and so does the next start', async () => {
   const directory = directoryWith([]);
-  await initCluster({ directory, nodeCount: 1, mode: 'new' });
+  await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' });
   const others = ['rescue/node2/IDENTITY', 'rescue/new.txt', 'node1.bak/IDENTITY', 'node7/report'];
   add(join(directory, 'data'), others);
   expect(readdirSync((await rescue(directory))!)).toEqual(['config', 'node1']);
-  expect(await awaitRescue(directory, { http: undefined, logger: silentLogger })).toBe(false);
+  expect(
+    await awaitRescue(placeAt(directory, CLUSTER_FEATURES), {
+      http: undefined,
+      logger: silentLogger,
+    }),
+  ).toBe(false);
   expect(filesIn(join(directory, 'data'))).toEqual(expect.arrayContaining(others));
   expect(readdirSync(join(directory, 'data/rescue'))).toEqual(['new.txt', 'node2']);
 });
@@ -78,8 +90,19 @@ it('a start discards the cluster that a killed rescue has staged', async () => {
   const directory = directoryWith(['data/rescue/old/config/node1.toml.12.tmp']);
   const network = { listen: ADDRESS, advertise: ADDRESS };
   const staged = join(directory, 'data/rescue/new');
-  await initCluster({ directory: staged, nodeCount: 2, mode: 'new', network });
-  expect(await awaitRescue(directory, { http: undefined, logger: silentLogger })).toBe(true);
+  await initCluster({
+    features: CLUSTER_FEATURES,
+    directory: staged,
+    nodeCount: 2,
+    mode: 'new',
+    network,
+  });
+  expect(
+    await awaitRescue(placeAt(directory, CLUSTER_FEATURES), {
+      http: undefined,
+      logger: silentLogger,
+    }),
+  ).toBe(true);
   expect(readdirSync(join(directory, 'data'))).toEqual([]);
 });
 
@@ -94,20 +117,32 @@ it.each([
 ])('a rescue refuses if %s is taken by %s, which a start keeps too', async (taken, file) => {
   const directory = directoryWith([file]);
   await expect(rescue(directory)).rejects.toThrow(`needs the name ${join(directory, taken)},`);
-  await awaitRescue(directory, { http: undefined, logger: silentLogger });
+  await awaitRescue(placeAt(directory, CLUSTER_FEATURES), {
+    http: undefined,
+    logger: silentLogger,
+  });
   expect(filesIn(directory)).toEqual([file]);
 });
 
 it('a rescue refuses to stage its cluster in the place of its source', () => {
   const directory = directoryWith(['data/rescue/new/data/node2/IDENTITY']);
   const sources = [join(directory, 'data/rescue/new/data/node2')];
-  expect(() => requireSwappable(directory, { nodeCount: 1, sources })).toThrow('needs the name');
-  expect(() => requireSwappable(directory, { nodeCount: 1, sources: [] })).not.toThrow();
+  expect(() =>
+    requireSwappable(placeAt(directory, CLUSTER_FEATURES), { nodeCount: 1, sources }),
+  ).toThrow('needs the name');
+  expect(() =>
+    requireSwappable(placeAt(directory, CLUSTER_FEATURES), { nodeCount: 1, sources: [] }),
+  ).not.toThrow();
 });
 
 it('linked settings stay links, and lead to the settings of the rescued cluster', async () => {
   const [directory, shared] = [directoryWith([]), directoryWith([])];
-  const { clusterId } = await initCluster({ directory, nodeCount: 1, mode: 'new' });
+  const { clusterId } = await initCluster({
+    features: CLUSTER_FEATURES,
+    directory,
+    nodeCount: 1,
+    mode: 'new',
+  });
   const paths = ['cluster.toml', 'node1.toml'].map((name) => {
     const path = join(directory, 'config', name);
     writeFileSync(join(shared, name), readFileSync(path));

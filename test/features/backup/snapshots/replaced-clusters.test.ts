@@ -20,6 +20,7 @@ import {
 import type { RestoreOptions } from '../../../../src/features/backup/snapshots/restore-cluster.ts';
 import { checkDroppedRotation } from './kept-clients.ts';
 import { CLUSTER_ID, countingEntries, writeBackup } from '../../../support/state-files.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'omnikv-replaced-'));
 const NOW_MS = Date.UTC(2030, 0, 1);
@@ -45,7 +46,12 @@ async function restore(changes: Partial<RestoreOptions>, from?: { readonly direc
     nowMs: NOW_MS,
     authority,
   };
-  const { clusterId } = await restoreCluster({ ...options, mode: 'new', ...changes });
+  const { clusterId } = await restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...options,
+    mode: 'new',
+    ...changes,
+  });
   source.close();
   const stored = await nodeSource(join(directory, 'data'));
   const state = new KvStateMachine();

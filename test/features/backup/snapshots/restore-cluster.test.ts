@@ -23,6 +23,7 @@ import type { StateSource } from '../../../../src/features/backup/snapshots/stat
 import { initCluster } from '../../../../src/core/cluster/index.ts';
 import { ROOT } from '../../../style/sources.ts';
 import { countingEntries, writeBackup } from '../../../support/state-files.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 let root: string;
 let directory: string;
@@ -42,8 +43,13 @@ const NOW_MS = Date.UTC(2030, 0, 1);
 const OPTIONS = { nodeCount: 3, mode: 'new', nowMs: NOW_MS } as const;
 
 it('gives every node the state, at an index derived from the clock, in a new cluster', async () => {
-  const made = await restoreCluster({ ...OPTIONS, source, directory });
-  const other = await restoreCluster({ ...OPTIONS, source, directory: join(root, 'other') });
+  const made = await restoreCluster({ features: CLUSTER_FEATURES, ...OPTIONS, source, directory });
+  const other = await restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...OPTIONS,
+    source,
+    directory: join(root, 'other'),
+  });
   expect(other.clusterId).not.toBe(made.clusterId);
   for (const pid of made.pids) {
     const found = await nodeSource(join(directory, 'data', `node${pid}`));
@@ -56,7 +62,14 @@ it('gives every node the state, at an index derived from the clock, in a new clu
 it('starts a second restore of a backup above any index that the first can have written', async () => {
   const firstIndices = [];
   for (const nowMs of [NOW_MS, NOW_MS + 1_000]) {
-    const made = await restoreCluster({ ...OPTIONS, mode: 'replace', source, directory, nowMs });
+    const made = await restoreCluster({
+      features: CLUSTER_FEATURES,
+      ...OPTIONS,
+      mode: 'replace',
+      source,
+      directory,
+      nowMs,
+    });
     expect(made.hasUniqueVersions).toBe(true);
     firstIndices.push((await nodeSource(join(directory, 'data'))).snapshotIdx);
   }
@@ -71,7 +84,11 @@ it.each([
   'begins 2^40 above the source, and says so, if the clock is %s',
   async (_, nowMs, snapshotIdx) => {
     const options = { ...OPTIONS, nodeCount: 1, directory, nowMs };
-    const made = await restoreCluster({ ...options, source: { ...source, snapshotIdx } });
+    const made = await restoreCluster({
+      features: CLUSTER_FEATURES,
+      ...options,
+      source: { ...source, snapshotIdx },
+    });
     expect(made.hasUniqueVersions).toBe(false);
     expect((await nodeSource(join(directory, 'data'))).snapshotIdx).toBe(snapshotIdx + 2 ** 40);
   },
@@ -83,7 +100,14 @@ it.each([
 ])('keeps users from a later state, at the feature level that they need', async (salt, level) => {
   const offer = { role: 'writer', name: 'shop', prefix: 's:', db: 1 } as const;
   const users = [{ ...offer, serial: 900, sinceMs: 1, passwordHash: 'ab'.repeat(32), salt }];
-  await restoreCluster({ ...OPTIONS, nodeCount: 1, source, directory, users });
+  await restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...OPTIONS,
+    nodeCount: 1,
+    source,
+    directory,
+    users,
+  });
   const [head] = (await nodeSource(join(directory, 'data'))).parts();
   expect(head).toEqual(
     expect.objectContaining({
@@ -97,14 +121,28 @@ it('keeps the authority that --force moves aside, and never mixes it with anothe
   const tls = join(directory, 'tls');
   cpSync(join(ROOT, 'test/compat/releases/18c3494f/hosts/db1/tls'), tls, { recursive: true });
   const authority = readSavedAuthority(tls);
-  await restoreCluster({ ...OPTIONS, mode: 'replace', source, directory, authority });
+  await restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...OPTIONS,
+    mode: 'replace',
+    source,
+    directory,
+    authority,
+  });
   expect(readSavedAuthority(directory)).toEqual(authority);
   expect(() => readSavedAuthority(root)).toThrow('ca.key: the file does not exist');
 
   const project = join(root, 'project');
   const certificateFile = join(project, 'tls', 'ca.pem');
   mkdirSync(join(project, 'tls'), { recursive: true });
-  const restore = () => restoreCluster({ ...OPTIONS, source, directory: project, authority });
+  const restore = () =>
+    restoreCluster({
+      features: CLUSTER_FEATURES,
+      ...OPTIONS,
+      source,
+      directory: project,
+      authority,
+    });
   const ofAnotherCluster = readFileSync(
     join(ROOT, 'test/compat/releases/22742a1d/hosts/db1/tls/ca.pem'),
     'utf8',
@@ -128,32 +166,43 @@ it('leaves nothing that blocks a retry if it is interrupted', async () => {
     }
   };
   const options = { ...OPTIONS, directory };
-  const cut = restoreCluster({ ...options, source: { ...source, parts }, signal: abort.signal });
+  const cut = restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...options,
+    source: { ...source, parts },
+    signal: abort.signal,
+  });
   await expect(cut).rejects.toMatchObject({ code: 'OMNIKV_INTERRUPTED' });
   expect(readdirSync(join(directory, 'data'))).toEqual([]);
   expect(existsSync(join(directory, 'config', 'cluster.toml'))).toBe(false);
-  await restoreCluster({ ...options, source });
+  await restoreCluster({ features: CLUSTER_FEATURES, ...options, source });
 });
 
 it('says where the old data is if it fails after moving that data aside', async () => {
-  await initCluster({ directory, nodeCount: 1, mode: 'new' });
+  await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' });
   const parts = (): never => {
     throw new Error('the disk fails');
   };
   const abort = AbortSignal.abort();
   const options = { ...OPTIONS, mode: 'replace', directory } as const;
-  const failed = restoreCluster({ ...options, source, signal: abort });
+  const failed = restoreCluster({ features: CLUSTER_FEATURES, ...options, source, signal: abort });
   await expect(failed).rejects.toThrow(/created nothing; the old data is in .*data\.old-/);
-  await expect(restoreCluster({ ...options, source: { ...source, parts } })).rejects.toThrow(
-    'the disk fails',
-  );
+  await expect(
+    restoreCluster({ features: CLUSTER_FEATURES, ...options, source: { ...source, parts } }),
+  ).rejects.toThrow('the disk fails');
 });
 
 it('accepts a backup that is stored in the data that it moves aside', async () => {
-  await initCluster({ directory, nodeCount: 1, mode: 'new' });
+  await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' });
   writeBackup(join(directory, 'data', 'monday'), countingEntries(6));
   const within = await backupSource(join(directory, 'data', 'monday'));
-  const made = await restoreCluster({ ...OPTIONS, mode: 'replace', source: within, directory });
+  const made = await restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...OPTIONS,
+    mode: 'replace',
+    source: within,
+    directory,
+  });
   within.close();
   expect(made.movedTo).toBeDefined();
   const found = await nodeSource(join(directory, 'data', 'node1'));
@@ -161,11 +210,19 @@ it('accepts a backup that is stored in the data that it moves aside', async () =
 });
 
 it('does not replace an existing cluster by default, and names the command that does', async () => {
-  await initCluster({ directory, nodeCount: 1, mode: 'new' });
-  await expect(restoreCluster({ ...OPTIONS, source, directory })).rejects.toMatchObject({
+  await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' });
+  await expect(
+    restoreCluster({ features: CLUSTER_FEATURES, ...OPTIONS, source, directory }),
+  ).rejects.toMatchObject({
     code: 'OMNIKV_CLUSTER_EXISTS',
     suggestions: ['omnikv start', expect.stringMatching(/the same command with --force$/)],
   });
-  const none = restoreCluster({ ...OPTIONS, source, directory: join(root, 'x'), nodeCount: 0 });
+  const none = restoreCluster({
+    features: CLUSTER_FEATURES,
+    ...OPTIONS,
+    source,
+    directory: join(root, 'x'),
+    nodeCount: 0,
+  });
   await expect(none).rejects.toMatchObject({ suggestions: ['the same command with --nodes 3'] });
 });

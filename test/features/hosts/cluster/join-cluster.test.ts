@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { joinCluster } from '../../../../src/features/hosts/cluster/join-cluster.ts';
 import { OmnikvError, type ErrorId } from '../../../../src/core/base/errors.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 const invitation = `127.0.0.1:1,127.0.0.1:2/${'A'.repeat(32)}`;
 let directory: string;
@@ -30,7 +31,9 @@ it.each<[ErrorId, ErrorId, number]>([
     .fn()
     .mockRejectedValueOnce(new OmnikvError(first, 'failed'))
     .mockRejectedValue(new OmnikvError(second, 'failed'));
-  await expect(joinCluster({ directory, invitation }, callNode)).rejects.toThrow('failed');
+  await expect(
+    joinCluster({ features: CLUSTER_FEATURES, directory, invitation }, callNode),
+  ).rejects.toThrow('failed');
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   expect(names.filter((name) => name.endsWith('.key'))).toHaveLength(keyCount);
   expect(names.includes('.gitignore')).toBe(keyCount > 0);

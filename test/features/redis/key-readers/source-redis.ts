@@ -18,6 +18,7 @@ import {
 import { SocketExchange, type WireReply } from '../engine/differential/exchange.ts';
 import { until, untilListening } from '../../../support/until.ts';
 import { dump, type DumpedKey } from './sample-data.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 /** The comparison needs the counters of streams, which Redis has since version 7.0. */
 export const HAS_REDIS = /v=7\.0\./.test(String(spawnSync('redis-server', ['--version']).stdout));
@@ -103,7 +104,7 @@ export class SourceRedis {
 
   /** Dumps a cluster in the same way. */
   async dumpCluster(directory: string): Promise<DumpedKey[]> {
-    const client = await connectToCluster(findCluster({ directory }));
+    const client = await connectToCluster(findCluster({ features: CLUSTER_FEATURES, directory }));
     const exchange = clusterExchange(client, { deadlineMs: 100_000 });
     return await dump(exchange, this.#nowMs).finally(() => client.close());
   }

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { requireSameCluster } from '../../../../core/cluster/directory/companion-record.ts';
 import { withCliLock } from '../../../../core/cluster/directory/cli-lock.ts';
 import { isLink, removeIfThere } from '../../../../core/cluster/directory/cluster-files.ts';
-import type { Cluster } from '../../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../../core/cluster/directory/cluster-handle.ts';
 import { prepareSocketDirectory } from '../../../../core/cluster/directory/socket-directory.ts';
 import {
   findGateway,

@@ -6,7 +6,7 @@ import type { Server, Socket } from 'node:net';
 import { Client } from '../../../../core/client/client.ts';
 import { ConfirmedReads } from '../../../../core/client/reads/confirmed-reads.ts';
 import { realPorts } from '../../../../core/client/real-ports.ts';
-import type { Cluster } from '../../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../../core/cluster/directory/cluster-handle.ts';
 import { rereadPassword, type GatewaySettings } from '../../cluster/gateway-settings.ts';
 import { formatEndpoint, tcpEndpoint } from '../../../../core/base/endpoint.ts';
 import {

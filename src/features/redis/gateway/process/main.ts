@@ -10,10 +10,13 @@ import { serveDirectory } from './directory-gateway.ts';
 import { isOnOneHost } from '../../../../core/cluster/directory/cluster-network.ts';
 import { credentialNameOf } from './credential-name.ts';
 import { GatewayServer } from './gateway-server.ts';
+import { hostsClusterFeature } from '../../../hosts/cluster/feature.ts';
+import { redisClusterFeature } from '../../cluster/feature.ts';
 
 runCompanion<GatewaySettings>(async (context) => {
   const { directory, links, settings, isSupervised, onReady } = context;
-  const first = locateCluster({ directory, links });
+  const features = [hostsClusterFeature, redisClusterFeature];
+  const first = locateCluster({ directory, links, features });
   const layout = gatewayDirectoryOf(first)!.layout.withGateway(settings.supervisedAs ?? 'redis');
   const logger = context.openLog(layout.redisLogFile, 'redis');
   let server: GatewayServer | undefined;

@@ -14,7 +14,7 @@ import {
   type CertificateFiles,
   type ServerCertificate,
 } from '../../../hosts/certificates/index.ts';
-import type { Cluster } from '../../../../core/cluster/directory/find-cluster.ts';
+import type { Cluster } from '../../../../core/cluster/directory/cluster-handle.ts';
 import type { CertificateSource, GatewayNetwork } from '../../cluster/gateway-network.ts';
 import { formatEndpoint } from '../../../../core/base/endpoint.ts';
 import { OmnikvError, reasonOf } from '../../../../core/base/errors.ts';

@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 
 import { ensureDirectory, writing } from '../../../../core/cluster/directory/cluster-files.ts';
 import { connectToCluster } from '../../../../core/cluster/directory/connect-to-cluster.ts';
-import {
-  type Cluster,
-  type ClusterLocation,
-  withResolvedLinks,
-} from '../../../../core/cluster/directory/find-cluster.ts';
+import type {
+  Cluster,
+  ClusterLocation,
+} from '../../../../core/cluster/directory/cluster-handle.ts';
+import { withResolvedLinks } from '../../../../core/cluster/directory/find-cluster.ts';
 import { gatewayDirectoryOf, type GatewayAddress } from '../../cluster/gateway-record.ts';
 import { gatewaySettings } from '../../cluster/gateway-settings.ts';
 import { hasMoved, withCredential } from '../../../hosts/cluster/with-credential.ts';
@@ -18,7 +18,8 @@ import { reasonOf } from '../../../../core/base/errors.ts';
 import { FileLogger, streamLogger } from '../../../../core/base/platform/node/file-logger.ts';
 import { nodeFileSystem as fileSystem } from '../../../../core/base/platform/node/node-file-system.ts';
 import { isOnOneHost } from '../../../../core/cluster/directory/cluster-network.ts';
-import { gatewayNames, requireNames } from '../../../../core/cluster/directory/own-files.ts';
+import { gatewayNames } from '../../cluster/gateway-files.ts';
+import { requireNames } from '../../../../core/cluster/directory/own-files.ts';
 import { requireOwner } from '../../../../core/base/platform/node/ownership.ts';
 import type { Logger } from '../../../../core/base/platform/ports/index.ts';
 import { workingDirectory } from '../../../../core/base/platform/surroundings.ts';
