@@ -1,4 +1,5 @@
-import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import { companionsOf, describeCompanions, ProcessCommand } from '../cli/base/process-command.ts';
 import { readNodeConfig } from '../cli/base/node-config-file.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.ts';
@@ -9,6 +10,7 @@ import { requireValidGateway } from '../features/redis/cluster/gateway-process.t
 import type { Setting, SettingValue } from '../core/config/node-settings.ts';
 import { formatEndpoint, tcpEndpoint } from '../core/base/endpoint.ts';
 import { adviceOf, OmnikvError } from '../core/base/errors.ts';
+import { COMMAND_FEATURES } from '../features/commands.ts';
 
 type FileReport = Omit<ConfigReport, 'pid'>;
 
@@ -17,7 +19,7 @@ interface NodeFile {
   readonly settings: readonly Setting[];
 }
 
-export default class Config extends ClusterCommand {
+export default class Config extends ProcessCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show and check the configuration of nodes and the gateway.';
   static override description =
@@ -28,22 +30,24 @@ export default class Config extends ClusterCommand {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (all)',
-      offersCompanions: true,
+      others: describeCompanions(COMMAND_FEATURES),
     }),
   };
+
+  protected readonly companions = companionsOf(COMMAND_FEATURES);
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Config);
     const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
     const reports = choice.hasNodes ? await this.#validate(flags, choice.selectors) : [];
-    const cluster = this.findGatewayDirectory(flags);
+    const cluster = this.findDirectory(flags);
     const nodes = await this.#showNodes(cluster, reports);
     const files = reports.map((report) => ({ pid: report.pid, ...fileToJson(report) }));
-    const hasGateway = choice.gateway !== 'no' && isGatewayConfigured(cluster);
-    if (choice.gateway === 'named' && !hasGateway)
+    const hasGateway = choice.of('redis') !== 'no' && isGatewayConfigured(cluster);
+    if (choice.of('redis') === 'named' && !hasGateway)
       this.output.note('there is no config/redis.toml');
     const gateway = hasGateway ? await this.#showGateway(cluster) : undefined;
-    const hasBackup = choice.archiver !== 'no' && isBackupConfigured(cluster);
+    const hasBackup = choice.of('backup') !== 'no' && isBackupConfigured(cluster);
     const backup = hasBackup ? await this.#showBackup(cluster) : undefined;
     this.conclude(
       {

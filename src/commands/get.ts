@@ -1,4 +1,4 @@
-import { databaseFlag } from '../cli/base/flags.ts';
+import { featureFlags } from '../cli/base/command-feature.ts';
 import { writeAnswer } from '../cli/operations/operation-outcome.ts';
 import type { StoreFlags } from '../cli/operations/store-command.ts';
 import type { VersionedValue } from '../core/client/index.ts';
@@ -11,6 +11,7 @@ import {
   readCommand,
 } from '../cli/operations/verb-command.ts';
 import { GET, metaAnswer } from '../cli/verbs/get.ts';
+import { COMMAND_FEATURES } from '../features/commands.ts';
 
 export default class Get extends VerbCommand {
   static override readonly effect = 'reads';
@@ -28,27 +29,24 @@ export default class Get extends VerbCommand {
   ];
   static override args = argsOf(GET);
   static override flags = flagsOf(GET, {
-    db: databaseFlag('read a key of any type in this database', ['node']),
+    ...featureFlags(COMMAND_FEATURES, 'get'),
     'only-node': onlyNodeFlag(),
   });
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(Get);
-    const { db } = flags;
-    if (db !== undefined) {
-      // A collection is read page by page.
+    const { key = '' } = args;
+    const openClient = () => {
       this.isLong = true;
-      const { printKey, withExchange } = await import('../features/redis/cli/database-reads.ts');
-      // The verb would reject a long or empty name, which a Redis key may have.
-      const fallback = flags.default as string | undefined;
-      const request = { db, key: args.key ?? '', fallback, showsMeta: flags.meta === true };
-      const result = await withExchange(await this.openClient(flags), flags, (exchange) =>
-        printKey(this.output, exchange, request),
-      );
+      return this.openClient(flags);
+    };
+    for (const { get } of COMMAND_FEATURES) {
+      const result = await get?.begin(flags, { output: this.output, key, flags, openClient });
+      if (result === undefined) continue;
       this.output.success(result);
       return;
     }
-    const operation = readCommand(GET, flags, [args.key ?? '']);
+    const operation = readCommand(GET, flags, [key]);
     let answer = await this.answerTo(operation, flags);
     const found = answer.found?.[0];
     if (operation.showsMeta && found !== undefined) {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.ts';
+import { nodesArgument } from '../cli/base/cluster-command.ts';
+import { companionsOf, describeCompanions, ProcessCommand } from '../cli/base/process-command.ts';
 import { indexFlag } from '../cli/base/flags.ts';
 import { ProcessLog } from '../cli/views/process-log.ts';
 import {
@@ -11,13 +12,14 @@ import {
 } from '../cli/views/render-log-line.ts';
 import { loggerFileOf } from '../cli/base/node-config-file.ts';
 import { EXIT } from '../core/base/errors.ts';
+import { COMMAND_FEATURES } from '../features/commands.ts';
 
 const DEFAULT_LINE_COUNT = 50;
 const FOLLOW_MS = 200;
 /** Indents a continuation line past the timestamp. */
 const CONTINUED = ' '.repeat(13);
 
-export default class Logs extends ClusterCommand {
+export default class Logs extends ProcessCommand {
   static override readonly effect = 'reads';
   static override summary = "Show the end of the nodes' logs.";
   static override description = 'Lines of several nodes are put in order of their time (UTC).';
@@ -29,13 +31,15 @@ export default class Logs extends ClusterCommand {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (all)',
-      offersCompanions: true,
+      others: describeCompanions(COMMAND_FEATURES),
     }),
   };
   static override flags = {
     follow: boolean({ char: 'f', description: 'show new lines until Ctrl-C' }),
     lines: indexFlag({ char: 'n', description: 'how many lines of each node (50)' }),
   };
+
+  protected readonly companions = companionsOf(COMMAND_FEATURES);
 
   /** Ctrl-C is the normal way to stop -f, so the exit status is 0. */
   protected override interrupt(): void {
@@ -45,7 +49,7 @@ export default class Logs extends ClusterCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Logs);
-    const { selectors, hasNodes, gateway, archiver } = this.chooseProcesses(args.nodes, flags);
+    const { selectors, hasNodes, of: choiceOf } = this.chooseProcesses(args.nodes, flags);
     const logs: ProcessLog[] = [];
     if (hasNodes) {
       const cluster = this.findCluster(flags);
@@ -53,12 +57,12 @@ export default class Logs extends ClusterCommand {
         logs.push(new ProcessLog(pid, await loggerFileOf(cluster, pid)));
       }
     }
-    if (gateway !== 'no') {
-      const { layout } = this.findGatewayDirectory(flags);
+    if (choiceOf('redis') !== 'no') {
+      const { layout } = this.findDirectory(flags);
       logs.push(new ProcessLog('redis', layout.redisLogFile));
     }
-    if (archiver !== 'no') {
-      const { layout } = this.findGatewayDirectory(flags);
+    if (choiceOf('backup') !== 'no') {
+      const { layout } = this.findDirectory(flags);
       logs.push(new ProcessLog('backup', layout.backupLogFile));
     }
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;

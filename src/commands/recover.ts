@@ -1,10 +1,11 @@
-import { ensureArchiver } from '../features/backup/cli/archiver.ts';
-import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
+import { describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
 import { startTimeoutFlag } from '../cli/base/flags.ts';
+import { companionsOf, ProcessCommand, together } from '../cli/base/process-command.ts';
 import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.ts';
 import { awaitOrphans, recoverNodes } from '../core/cluster/index.ts';
+import { COMMAND_FEATURES } from '../features/commands.ts';
 
-export default class Recover extends ClusterCommand {
+export default class Recover extends ProcessCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';
   static override description =
     'Reports how many entries a node read from its disk and from its peers. Without a quorum it exits once the ' +
@@ -14,6 +15,8 @@ export default class Recover extends ClusterCommand {
     nodes: nodesArgument({ isRequired: false, meaning: 'which nodes (down)' }),
   };
   static override flags = { timeout: startTimeoutFlag() };
+
+  protected readonly companions = companionsOf(COMMAND_FEATURES);
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Recover);
@@ -30,8 +33,11 @@ export default class Recover extends ClusterCommand {
       const paused = await this.selectNodes(cluster, { selectors, fallback: 'paused' });
       notePaused(this.output, paused);
     }
-    const start = { hasLeader: report.leader !== undefined, timeoutMs: flags.timeout };
-    const { render, failure } = await ensureArchiver(this.output, cluster, start);
+    const started = [];
+    for (const { recover } of this.companions)
+      if (recover)
+        started.push(await recover(this.contextOf(flags), cluster, report.leader !== undefined));
+    const { render, failure } = together(started);
     renderRecover(this.output, report, render, failure);
   }
 }

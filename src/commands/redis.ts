@@ -1,13 +1,14 @@
 import { resolve } from 'node:path';
 
 import { boolean, string } from '@oclif/core/flags';
+import { localDirectoryOf } from '../core/cluster/directory/find-cluster.ts';
 import { ClusterCommand, type DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { portFlag } from '../cli/base/flags.ts';
-import { gatewayConfigOf, gatewayFlags } from '../features/redis/cli/gateway-flags.ts';
+import { gatewayConfigOf } from '../features/redis/cli/gateway-config.ts';
+import { gatewayFlags } from '../features/redis/cli/gateway-flags.ts';
 import { describeAddress } from '../features/redis/cli/redis-gateway.ts';
 import { forgetGateways } from '../features/redis/client/forget-gateways.ts';
 import {
-  gatewayDirectoryOf,
   isGatewayConfigured,
   type GatewayAddress,
 } from '../features/redis/cluster/gateway-record.ts';
@@ -78,7 +79,7 @@ export default class Redis extends ClusterCommand {
       await forgetGateways(client).finally(() => client.close());
     });
     this.output.line('the cluster expects only the Redis gateways that still run');
-    const directory = gatewayDirectoryOf(cluster);
+    const directory = localDirectoryOf(cluster);
     if (directory !== undefined && isGatewayConfigured(directory))
       this.output.note(
         'to give up the gateway of this directory too, stop it and remove config/redis.toml',

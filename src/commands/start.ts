@@ -1,62 +1,46 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
-import { boolean, string } from '@oclif/core/flags';
+import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
-import { advice, omnikv, stopNodes } from '../core/base/advice/index.ts';
 import {
-  ensureArchiver,
-  stopChosenArchiver,
-  type ArchiverStart,
-  type ReportArchive,
-} from '../features/backup/cli/archiver.ts';
-import { backupFlags, backupOfFlags } from '../features/backup/cli/backup-flags.ts';
-import {
-  ClusterCommand,
   describeWork,
+  namedDirectory,
   nodesArgument,
   type DirectoryFlags,
-  namedDirectory,
 } from '../cli/base/cluster-command.ts';
-import { ignoreSuccessorFlag, startTimeoutFlag } from '../cli/base/flags.ts';
-import { clusterModeFlag, noPasswordFlag } from '../features/redis/cli/gateway-flags.ts';
 import {
-  preparePort,
-  requireNoUsers,
-  storesNoPassword,
-  wantedPortOf,
-} from '../features/redis/cli/gateway-port.ts';
-import { noteNoneDown, renderStart } from '../cli/views/render-report.ts';
+  featureFlags,
+  type CompanionStart,
+  type ForegroundCompanion,
+  type ReportStop,
+  type StartSteps,
+} from '../cli/base/command-feature.ts';
+import { startTimeoutFlag } from '../cli/base/flags.ts';
+import {
+  companionsOf,
+  describeCompanions,
+  ProcessCommand,
+  together,
+} from '../cli/base/process-command.ts';
 import { warnOfCluster } from '../cli/base/publish-guard.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { errorIdOf, EXIT, OmnikvError, reasonOf } from '../core/base/errors.ts';
-import { allPids, nodesThatAre } from '../core/admin/index.ts';
+import { noteNoneDown, renderStart } from '../cli/views/render-report.ts';
+import { allPids } from '../core/admin/index.ts';
+import { advice, omnikv, stopNodes } from '../core/base/advice/index.ts';
+import { OmnikvError } from '../core/base/errors.ts';
+import { placeAt } from '../core/cluster/directory/find-cluster.ts';
 import {
   awaitOrphans,
   initIfEmpty,
-  NodesFailedError,
   runInForeground,
   startNodes,
-  type Cluster,
   type LocalCluster,
   type StartReport,
 } from '../core/cluster/index.ts';
-import { requireBackupNames } from '../features/backup/cluster/backup-files.ts';
-import { requireGatewayNames } from '../features/redis/cluster/gateway-files.ts';
-import { completeRescue } from '../features/backup/rescue/rescue-hold.ts';
-import { findArchiver } from '../features/backup/cluster/archiver-record.ts';
-import { ignoreSuccessor } from '../features/backup/cluster/ignore-successor.ts';
-import { rejoinIfPassedOver } from '../features/hosts/cluster/join-cluster.ts';
-import { stopGateway, type StartedGateway } from '../features/redis/cluster/gateway-process.ts';
-import { renderGatewayStart, startChosenGateway } from '../features/redis/cli/redis-gateway.ts';
 import { CLUSTER_FEATURES } from '../features/cluster.ts';
-import { placeAt } from '../core/cluster/directory/find-cluster.ts';
+import { COMMAND_FEATURES } from '../features/commands.ts';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
 
-/** How long a stop in the foreground waits for an archiver that is still being started. */
-const ARCHIVER_START_MS = 2_000;
-
-export default class Start extends ClusterCommand {
+export default class Start extends ProcessCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
   static override description =
     'In an empty working directory it first creates a cluster of three nodes, unless --dir, ' +
@@ -73,166 +57,98 @@ export default class Start extends ClusterCommand {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (down)',
-      offersCompanions: true,
+      others: describeCompanions(COMMAND_FEATURES),
     }),
   };
   static override flags = {
     wait: boolean({ description: 'wait until a leader serves', default: true, allowNo: true }),
     foreground: boolean({ description: 'keep the nodes as children, until Ctrl-C or SIGTERM' }),
-    redis: string({
-      helpValue: 'PORT|HOST:PORT',
-      description:
-        'from now on, serve Redis clients here, with a password; HOST defaults to 127.0.0.1',
-    }),
-    'no-password': noPasswordFlag(['redis']),
-    'cluster-mode': clusterModeFlag(['redis']),
-    ...backupFlags(),
-    'ignore-successor': ignoreSuccessorFlag(),
+    ...featureFlags(COMMAND_FEATURES, 'start'),
     timeout: startTimeoutFlag(),
   };
+
+  protected readonly companions = companionsOf(COMMAND_FEATURES);
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Start);
     if (flags.foreground && !flags.wait)
       throw usageError('start', '--foreground and --no-wait exclude each other');
-    await completeRescue(placeAt(namedDirectory(flags), CLUSTER_FEATURES));
-    const wanted = flags.redis === undefined ? undefined : wantedPortOf(flags);
-    const named = flags.foreground
-      ? args.nodes
-      : this.namedProcesses(args.nodes, flags, flags.redis);
-    const chosen = this.chooseProcesses(named, flags);
-    const choice = flags.redis === undefined ? chosen : ({ ...chosen, gateway: 'named' } as const);
-    const startGateway = async () => {
-      const directory = this.findGatewayDirectory(flags);
-      const isOpen = wanted
-        ? flags['no-password']
-        : choice.gateway !== 'no' && storesNoPassword(directory);
-      if (isOpen && flags.wait && !flags.foreground) await requireNoUsers(this.reachCluster(flags));
-      const howToConnect = wanted && (await preparePort(directory, wanted));
-      const options = { timeoutMs: flags.timeout, isForeground: flags.foreground };
-      const started = await startChosenGateway(directory, choice, options);
-      return started && { ...started, howToConnect };
-    };
-    const archiver = {
-      flags: await backupOfFlags(flags),
-      isNamed: choice.archiver === 'named',
-      hasLeader: flags.wait,
-      timeoutMs: flags.timeout,
-    };
+    const { steps, choice, companions } = await this.#plan(args.nodes, flags);
     if (!choice.hasNodes) {
-      await this.#startWithoutNodes(flags, startGateway, archiver);
+      await this.#startWithoutNodes(companions, flags);
       return;
     }
     const isNew = args.nodes === undefined && !flags.foreground && (await this.#makeFirst(flags));
     const cluster = this.findCluster(flags);
-    const pids = await this.#prepareNodes(cluster, choice.selectors, flags);
+    for (const step of steps) step.requireNames?.(cluster);
+    await awaitOrphans(cluster);
+    const pids = await this.selectNodes(cluster, { selectors: choice.selectors, fallback: 'down' });
+    await this.noteFailures(cluster, pids);
+    for (const step of steps) step.beforeNodes?.(cluster, pids);
     if (flags.foreground) {
-      await this.#foreground(cluster, pids, await startGateway(), archiver);
+      await this.#foreground(cluster, pids, companions, flags);
       return;
     }
-    const failed = async (error: unknown): Promise<never> => {
-      // Nodes may be running, and may serve as soon as other hosts have started.
-      await this.#tryArchiver(cluster, { ...archiver, hasLeader: false });
+    const failBefore = (rest: readonly CompanionStart[]) => async (error: unknown) => {
+      for (const companion of rest) await companion.afterFailure(cluster, error);
       throw error;
     };
-    const report = await this.#startNodes(cluster, pids, flags).catch((error: unknown) =>
-      this.#tryGateway(cluster, error, startGateway).then(() => failed(error)),
+    const report = await this.#startNodes(cluster, pids, steps, flags).catch(
+      failBefore(companions),
     );
-    const gateway = await this.#beside('the Redis gateway is not', startGateway()).catch(failed);
-    const hasLeader = report.leader !== undefined;
-    const starting = ensureArchiver(this.output, cluster, { ...archiver, hasLeader });
-    const { render, failure } = await this.#beside('that backup is not', starting);
-    const more = () => ({ ...renderGatewayStart(this.output, gateway), ...render() });
-    renderStart(this.output, report, more, failure);
+    const started = [];
+    for (const [at, companion] of companions.entries()) {
+      const starting = companion.afterNodes(cluster, report.leader !== undefined);
+      started.push(await starting.catch(failBefore(companions.slice(at + 1))));
+    }
+    const { render, failure } = together(started);
+    renderStart(this.output, report, render, failure);
     if (report.nodes.some(({ outcome }) => outcome === 'started')) this.#noteNextSteps(isNew);
   }
 
-  /** Returns the nodes to start. A gateway or a backup whose names are taken is refused before they do. */
-  async #prepareNodes(
-    cluster: LocalCluster,
-    selectors: readonly string[],
-    flags: Flags,
-  ): Promise<readonly number[]> {
-    if (flags.redis !== undefined) requireGatewayNames(cluster);
-    if (flags.backup !== undefined) requireBackupNames(cluster);
-    await awaitOrphans(cluster);
-    const pids = await this.selectNodes(cluster, { selectors, fallback: 'down' });
-    await this.noteFailures(cluster, pids);
-    ignoreSuccessor(cluster, pids, flags['ignore-successor']);
-    return pids;
+  /** Lets the features check their flags, and decides which processes start. */
+  async #plan(nodes: readonly string[] | undefined, flags: Flags) {
+    const place = placeAt(namedDirectory(flags), CLUSTER_FEATURES);
+    for (const feature of COMMAND_FEATURES) await feature.beforeStart?.(place);
+    const context = { ...this.contextOf(flags), waits: flags.wait, isForeground: flags.foreground };
+    const steps: (StartSteps & { readonly word: string | undefined })[] = [];
+    for (const { start, companion } of COMMAND_FEATURES)
+      steps.push({ ...(await start?.begin(flags, context)), word: companion?.word });
+    const turnedOn = steps.flatMap(({ turnsOn }) => turnsOn ?? []);
+    const named = flags.foreground ? nodes : this.namedProcesses(nodes, flags, turnedOn);
+    const choice = this.chooseProcesses(named, flags, turnedOn);
+    const companions: CompanionStart[] = [];
+    for (const { plan, word } of steps) if (plan) companions.push(await plan(choice.of(word)));
+    return { steps, choice, companions };
   }
 
-  async #startWithoutNodes(
-    flags: Flags,
-    startGateway: () => Promise<StartedGateway | undefined>,
-    archiver: ArchiverStart,
-  ): Promise<void> {
-    const isWanted = archiver.isNamed === true || archiver.flags !== undefined;
-    if (flags.foreground && isWanted)
-      throw usageError('backup', 'for the foreground, use --follow');
-    if (flags.foreground) throw usageError('redis', 'for the foreground, use omnikv redis');
-    const gateway = renderGatewayStart(this.output, await startGateway());
-    const ensured =
-      isWanted && (await ensureArchiver(this.output, this.findCluster(flags), archiver));
-    this.output.success({ ...gateway, ...(ensured && ensured.render()) });
+  async #startWithoutNodes(companions: readonly CompanionStart[], flags: Flags): Promise<void> {
+    const error = companions.findLast(({ foregroundError }) => foregroundError)?.foregroundError;
+    if (flags.foreground && error !== undefined) throw error;
+    const json = {};
+    for (const companion of companions) Object.assign(json, await companion.withoutNodes());
+    this.output.success(json);
   }
 
   async #startNodes(
     cluster: LocalCluster,
     pids: readonly number[],
+    steps: readonly StartSteps[],
     flags: Flags,
   ): Promise<StartReport> {
     const report = await this.step(describeWork('starting', pids), async (onStep) => {
       const readiness = flags.wait ? 'leader' : 'none';
       const options = { readiness, timeoutMs: flags.timeout, onStep } as const;
       return await startNodes(cluster, { ...options, pids }).catch(async (error: unknown) => {
-        const joined = await rejoinIfPassedOver(cluster);
-        if (joined?.pid === undefined) throw error;
-        this.output.note(
-          `a later node entered first, so this one joined again, as node ${joined.pid}`,
-        );
-        return await startNodes(cluster, { ...options, pids: [joined.pid] });
+        for (const step of steps) {
+          const pid = await step.findSubstitute?.(cluster);
+          if (pid !== undefined) return await startNodes(cluster, { ...options, pids: [pid] });
+        }
+        throw error;
       });
     });
     if (pids.length === 0) noteNoneDown(this.output, cluster);
     return report;
-  }
-
-  /** If a process beside the nodes fails to start, this says that the nodes have started. */
-  #beside<Result>(problem: string, starting: Promise<Result>): Promise<Result> {
-    return starting.catch((error: unknown) => {
-      this.output.note(`the nodes are running, but ${problem}`);
-      throw error;
-    });
-  }
-
-  /** Starts the gateway after a node has failed, if other nodes may serve. Never rejects. */
-  async #tryGateway(
-    cluster: LocalCluster,
-    failure: unknown,
-    startGateway: () => Promise<StartedGateway | undefined>,
-  ): Promise<void> {
-    // Any other error has rejected the command as a whole, such as for another user's cluster.
-    if (!(failure instanceof NodesFailedError) && errorIdOf(failure) !== 'OMNIKV_START_TIMEOUT')
-      return;
-    const running = await nodesThatAre(cluster, 'running', 'starting').catch(() => []);
-    // Other hosts still serve after a failure of this disk, but not a node that was removed or retired.
-    const { exit } = failure as OmnikvError;
-    const isDiskFault = exit === EXIT.corrupt || exit === EXIT.ioError;
-    try {
-      if (running.length === 0 && !(isDiskFault && cluster.network.remotePids.length > 0)) return;
-      renderGatewayStart(this.output, await startGateway());
-    } catch (error) {
-      this.output.note(`the Redis gateway did not start either: ${reasonOf(error)}`);
-    }
-  }
-
-  /** Never rejects, because the nodes decide how the command ends. */
-  async #tryArchiver(cluster: Cluster, archiver: ArchiverStart): Promise<void> {
-    await ensureArchiver(this.output, cluster, { ...archiver, onlyWarns: true }).then(
-      ({ render }) => render(),
-      (error: unknown) => this.output.warn(`the backup has a problem: ${reasonOf(error)}`),
-    );
   }
 
   #noteNextSteps(isNew: boolean): void {
@@ -274,36 +190,29 @@ export default class Start extends ClusterCommand {
   async #foreground(
     cluster: LocalCluster,
     pids: readonly number[],
-    gateway: StartedGateway | undefined,
-    archiver: ArchiverStart,
+    companions: readonly CompanionStart[],
+    flags: Flags,
   ): Promise<void> {
+    const running: ForegroundCompanion[] = [];
+    for (const companion of companions) running.push(await companion.inForeground(cluster));
+    const reports: (ReportStop | undefined)[] = [];
     // A signal stops the foreground nodes, which is the normal way for this command to exit.
     this.interruption.begin();
-    const ownsArchiver = (await findArchiver(cluster)) === undefined;
-    let archiving: Promise<void> | undefined;
-    let reportArchive: ReportArchive | undefined;
-    const stopCompanions = async () => {
-      if (gateway?.outcome === 'started') await stopGateway(cluster);
-      // A trial on a dead mount must not delay the nodes (Y64). A late archiver exits with this process.
-      await Promise.race([archiving, sleep(ARCHIVER_START_MS, undefined, { ref: false })]);
-      if (ownsArchiver) reportArchive = await stopChosenArchiver(this.output, cluster, 'implied');
-    };
     await runInForeground(cluster, {
       pids,
-      timeoutMs: archiver.timeoutMs,
+      timeoutMs: flags.timeout,
       signal: this.interruption.signal,
       onStep: (step) => this.output.note(step),
       onReady: (report) => {
-        renderStart(this.output, report, () => renderGatewayStart(this.output, gateway));
-        const start = { ...archiver, isForeground: ownsArchiver, hasLeader: false };
-        archiving = this.#tryArchiver(cluster, start);
+        renderStart(this.output, report, together(running).render);
+        for (const companion of running) companion.onReady?.();
       },
-      beforeStop: stopCompanions,
+      beforeStop: async () => {
+        for (const companion of running) reports.push(await companion.stop());
+      },
       afterStop: async (report) => {
-        await reportArchive?.({
-          report,
-          isWholeCluster: report.nodes.length === allPids(cluster).length,
-        });
+        const isWholeCluster = report.nodes.length === allPids(cluster).length;
+        for (const reportStop of reports) await reportStop?.({ report, isWholeCluster });
       },
     });
     this.interruption.end();

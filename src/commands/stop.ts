@@ -1,23 +1,24 @@
 /** omnikv stop: shuts nodes down gracefully. Stopping a node that is down is not an error. */
 
 import { boolean } from '@oclif/core/flags';
-import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
+import { nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
+import type { ReportStop, StoppedNodes } from '../cli/base/command-feature.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
+import { companionsOf, describeCompanions, ProcessCommand } from '../cli/base/process-command.ts';
 import { renderStop } from '../cli/views/render-report.ts';
 import { requireSavedData, stopNodes } from '../core/cluster/index.ts';
 import { allPids, describeFailures, findDeadNodes } from '../core/admin/index.ts';
 import { SHUTDOWN_GRACE_MS } from '../core/base/limits.ts';
-import { stopChosenArchiver } from '../features/backup/cli/archiver.ts';
-import { renderGatewayStop, stopChosenGateway } from '../features/redis/cli/redis-gateway.ts';
+import { COMMAND_FEATURES } from '../features/commands.ts';
 
-export default class Stop extends ClusterCommand {
+export default class Stop extends ProcessCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';
   static override examples = ['<%= config.bin %> stop', '<%= config.bin %> stop 2,3'];
   static override args = {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (all)',
-      offersCompanions: true,
+      others: describeCompanions(COMMAND_FEATURES),
     }),
   };
   static override flags = {
@@ -28,26 +29,24 @@ export default class Stop extends ClusterCommand {
     }),
   };
 
+  protected readonly companions = companionsOf(COMMAND_FEATURES);
+
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
     const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
     const stopCompanions = async (stopsAllNodes = false) => {
-      const directory = this.findGatewayDirectory(flags);
-      const gateway = renderGatewayStop(
-        this.output,
-        await stopChosenGateway(directory, choice, flags.timeout),
-      );
-      const reportArchive = await stopChosenArchiver(
-        this.output,
-        directory,
-        stopsAllNodes && choice.archiver === 'no' ? 'implied' : choice.archiver,
-        flags.timeout,
-      );
-      return { gateway, reportArchive };
+      const reports: ReportStop[] = [];
+      for (const { word, stop } of this.companions)
+        reports.push(await stop(this.contextOf(flags), choice.of(word), stopsAllNodes));
+      return async (nodes?: StoppedNodes) => {
+        const json = {};
+        for (const report of reports) Object.assign(json, await report(nodes));
+        return json;
+      };
     };
     if (!choice.hasNodes) {
-      const { gateway, reportArchive } = await stopCompanions();
-      this.output.success({ ...gateway, ...(await reportArchive()) });
+      const reportCompanions = await stopCompanions();
+      this.output.success(await reportCompanions());
       return;
     }
     const cluster = this.findCluster(flags);
@@ -55,7 +54,7 @@ export default class Stop extends ClusterCommand {
     if (!flags.force) await requireSavedData(cluster, pids);
     const isWholeCluster = pids.length === allPids(cluster).length;
     // The gateway needs the nodes for the commands in progress, and the archiver for their writes.
-    const { gateway, reportArchive } = await stopCompanions(isWholeCluster);
+    const reportCompanions = await stopCompanions(isWholeCluster);
     const report = await this.step(`stopping ${nameNodes(pids)}`, async (onStep) => {
       return await stopNodes(cluster, { pids, timeoutMs: flags.timeout, onStep });
     });
@@ -63,8 +62,7 @@ export default class Stop extends ClusterCommand {
     const ended = report.nodes.flatMap(({ pid, outcome }) => (outcome === 'stopped' ? pid : []));
     const failed = (await findDeadNodes(cluster)).filter(({ pid }) => ended.includes(pid));
     for (const line of describeFailures(failed)) this.output.warn(line);
-    const archive = await reportArchive({ report, isWholeCluster });
-    renderStop(this.output, report, { ...gateway, ...archive });
+    renderStop(this.output, report, await reportCompanions({ report, isWholeCluster }));
     if (!isWholeCluster) await this.noteLostQuorum(cluster);
   }
 }

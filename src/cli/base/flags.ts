@@ -1,6 +1,6 @@
 /** Flags that several commands share. */
 
-import { boolean, custom, integer, string } from '@oclif/core/flags';
+import { boolean, custom, integer } from '@oclif/core/flags';
 import { omnikv } from '../../core/base/advice/index.ts';
 import { REDIS_DATABASES } from '../../core/store/kv/model/format-constants.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
@@ -119,10 +119,3 @@ export const portFlag = custom<number>({
     });
   },
 });
-
-export function ignoreSuccessorFlag() {
-  return string({
-    description: 'keep serving although a mistaken restore with this id has replaced the cluster',
-    helpValue: 'ID',
-  });
-}

@@ -20,6 +20,7 @@ export {
   findCluster,
   identityOf,
   isRemote,
+  localDirectoryOf,
   locateCluster,
   placeAt,
   withResolvedLinks,
@@ -43,6 +44,7 @@ export {
   initCluster,
   initIfEmpty,
   type ExtendReport,
+  type InitReport,
 } from './init-cluster.ts';
 export { localProvisioner, NO_PROVISIONER } from './local-members.ts';
 export { runInForeground } from './processes/foreground.ts';

@@ -39,6 +39,19 @@ export function isRemote(location: ClusterLocation): location is RemoteCluster {
   return 'isRemote' in location;
 }
 
+/**
+ * Returns the cluster's directory on this host, or undefined for a URL. A guest directory,
+ * which has only seed addresses and credentials, is returned as a cluster without nodes.
+ */
+export function localDirectoryOf(location: ClusterLocation): Cluster | undefined {
+  if (!isRemote(location)) return location;
+  const { layout, clusterId, features } = location;
+  const environment = socketSurroundings();
+  return (
+    layout && { layout, clusterId, pids: [], environment, fileSystem: nodeFileSystem, features }
+  );
+}
+
 /** The directory need not exist. */
 export function placeAt(directory: string, features: readonly ClusterFeature[]): Place {
   const fileSystem = nodeFileSystem;

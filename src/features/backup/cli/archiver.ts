@@ -25,8 +25,13 @@ import {
   findArchiver,
   isBackupConfigured,
 } from '../cluster/archiver-record.ts';
-import { identifyCluster, type Cluster, type StopReport } from '../../../core/cluster/index.ts';
-import type { Choice } from '../../../cli/base/process-choice.ts';
+import { identifyCluster, type Cluster } from '../../../core/cluster/index.ts';
+import type {
+  Choice,
+  ReportStop,
+  Started,
+  StoppedNodes,
+} from '../../../cli/base/command-feature.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { runStep } from '../../../cli/terminal/progress.ts';
 import { checkStoppedArchive, type StoppedArchive } from './stopped-archive.ts';
@@ -44,15 +49,6 @@ export interface ArchiverStart {
   readonly hasLeader: boolean;
   readonly timeoutMs: number;
 }
-
-export interface EnsuredArchiver {
-  /** Prints what happened, and returns the fields for the command's JSON result. */
-  readonly render: () => JsonObject;
-  /** Set if the archiver cannot work. An outage of the store is no such failure. */
-  readonly failure?: OmnikvError;
-}
-
-export const NO_ARCHIVER: EnsuredArchiver = { render: () => ({}) };
 
 /** A command that is not about the backup waits only this long for news of it. */
 const BRIEF_WAIT_MS = 2_000;
@@ -73,14 +69,17 @@ const STATES: Readonly<Record<StartedArchiver['state'], string>> = {
   failing: 'it keeps trying',
 };
 
-/** Does nothing in a directory without a backup. */
+/**
+ * Does nothing in a directory without a backup. The result has a failure if the archiver cannot work.
+ * An outage of the store is no such failure.
+ */
 export async function ensureArchiver(
   output: Output,
   cluster: Cluster,
   start: ArchiverStart,
-): Promise<EnsuredArchiver> {
+): Promise<Started> {
   const { flags, isNamed = false } = start;
-  if (flags === undefined && !isBackupConfigured(cluster)) return NO_ARCHIVER;
+  if (flags === undefined && !isBackupConfigured(cluster)) return { render: () => ({}) };
   try {
     const started = await (flags
       ? turnOn(output, cluster, flags, start)
@@ -196,26 +195,16 @@ function render(output: Output, started: StartedArchiver, location: string | nul
   return { backup: { outcome, osPid, location, state, problem: failure?.message ?? null } };
 }
 
-/** What a command has done to the nodes, after it has stopped the archiver. */
-interface StoppedNodes {
-  readonly report: StopReport;
-  /** False if other nodes, here or on other hosts, may go on serving. */
-  readonly isWholeCluster: boolean;
-}
-
-/** Says what the archive holds, and resolves to the fields for the command's JSON result. */
-export type ReportArchive = (nodes?: StoppedNodes) => Promise<JsonObject>;
-
 /**
- * The nodes must still run, so that the archiver can fetch the last writes. Call the returned
- * function after they have stopped.
+ * The nodes must still run, so that the archiver can fetch the last writes. The returned
+ * function says what the archive holds.
  */
 export async function stopChosenArchiver(
   output: Output,
   cluster: Cluster,
   choice: Choice,
   timeoutMs?: number,
-): Promise<ReportArchive> {
+): Promise<ReportStop> {
   const running = choice === 'no' ? undefined : await findArchiver(cluster);
   if (choice === 'no' || (choice !== 'named' && !running && !isBackupConfigured(cluster)))
     return () => Promise.resolve({});

@@ -1,10 +1,12 @@
-/** The flags with which `init`, `start` and `run` turn the backup on. */
+/** The flags with which `init`, `start` and `run` turn the backup on, and `--ignore-successor`. */
 
 import { string } from '@oclif/core/flags';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
 import type { BackupConfig } from '../../../core/config/backup-config.ts';
 
-type BackupFlags = Readonly<Record<keyof ReturnType<typeof backupFlags>, string | undefined>>;
+export type BackupFlags = Readonly<
+  Record<keyof ReturnType<typeof backupFlags>, string | undefined>
+>;
 
 export function backupFlags() {
   const further = (helpValue: string, description: string) =>
@@ -18,6 +20,13 @@ export function backupFlags() {
     'backup-credentials-file': further('FILE', "read the bucket's AWS_ variables from this file"),
     'backup-keep': further('TIME', 'how far back the archive reaches (as so far, or 7d)'),
   };
+}
+
+export function ignoreSuccessorFlag() {
+  return string({
+    description: 'keep serving although a mistaken restore with this id has replaced the cluster',
+    helpValue: 'ID',
+  });
 }
 
 /** Checks only the syntax, and resolves to undefined without `--backup`. */

@@ -1,7 +1,6 @@
 /** The flags with which `init`, `join` and `restore` give new nodes a port. */
 
 import { string } from '@oclif/core/flags';
-import { parseNetwork, type NetworkConfig } from '../../../core/config/network-config.ts';
 
 export function networkFlags(
   description = 'accept TLS connections from other hosts; each further node gets the next port',
@@ -14,12 +13,4 @@ export function networkFlags(
       dependsOn: ['listen'],
     }),
   };
-}
-
-/** Returns undefined without `--listen`. Throws `OMNIKV_USAGE`. */
-export function networkOf(flags: {
-  readonly listen: string | undefined;
-  readonly advertise: string | undefined;
-}): NetworkConfig | undefined {
-  return flags.listen === undefined ? undefined : parseNetwork(flags.listen, flags.advertise);
 }

@@ -26,6 +26,7 @@ import {
   walkKeys,
   type MeasuredKey,
 } from '../../queues/survey/index.ts';
+import type { GetContext } from '../../../cli/base/command-feature.ts';
 import type { GetRequest, ScanRequest } from '../../../cli/syntax/verb.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import { renderTable, type JsonObject, type Output } from '../../../cli/terminal/output.ts';
@@ -37,6 +38,19 @@ import {
 } from '../../../cli/terminal/render-value.ts';
 
 const PAGE = { count: 1_000, isNewestFirst: false };
+
+/** Prints a key for `get --db`, and resolves to the JSON result. */
+export async function getKey(
+  db: number,
+  { output, key, flags, openClient }: GetContext,
+): Promise<JsonObject> {
+  // The verb would reject a long or empty name, which a Redis key may have.
+  const fallback = flags.default as string | undefined;
+  const request = { db, key, fallback, showsMeta: flags.meta === true };
+  return await withExchange(await openClient(), flags, (exchange) =>
+    printKey(output, exchange, request),
+  );
+}
 
 /** Closes the client afterwards. */
 export async function withExchange<Result>(
@@ -59,7 +73,7 @@ export async function withExchange<Result>(
 }
 
 /** Prints a string as `get` does, and a collection with one element per line. */
-export async function printKey(
+async function printKey(
   output: Output,
   exchange: Exchange,
   request: Pick<GetRequest, 'key' | 'fallback'> & { db: number; showsMeta: boolean },

@@ -3,11 +3,8 @@
 import { boolean, string } from '@oclif/core/flags';
 import type { Interfaces } from '@oclif/core';
 
-import { readRedisFlags, type RedisConfig } from '../../../core/config/redis-config.ts';
-import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
-
 /** `omnikv run` has flags of its own for the node, so those for its gateway have a prefix. */
-type Prefix = '' | 'redis-';
+export type Prefix = '' | 'redis-';
 
 export function gatewayFlags(prefix: Prefix): Interfaces.FlagInput {
   const dependsOn = prefix === '' ? [] : ['redis'];
@@ -55,33 +52,6 @@ export function clusterModeFlag(dependsOn: string[]) {
   return boolean({ description: 'admit the clients of a Redis Cluster', allowNo: true, dependsOn });
 }
 
-/** Throws `OMNIKV_USAGE`. */
-export function gatewayConfigOf(
-  flags: Readonly<Record<string, unknown>>,
-  prefix: Prefix,
-): RedisConfig {
-  const flag = (name: string) => [prefix + name, flags[prefix + name]] as const;
-  const [namesFlag, names] = flag('names');
-  const isPort = typeof flags.redis === 'string' && /^\d+$/.test(flags.redis);
-  return readRedisFlags(
-    {
-      port: isPort ? ['redis', Number(flags.redis)] : flag('port'),
-      listen: [listenFlag(prefix), isPort ? undefined : flags[listenFlag(prefix)]],
-      noPassword: ['no-password', flags['no-password']],
-      advertise: flag('advertise'),
-      names: [namesFlag, typeof names === 'string' ? names.split(',') : undefined],
-      tls: flag('tls'),
-      certificateFile: flag('certificate'),
-      keyFile: flag('key'),
-      passwordFile: flag('password-file'),
-      masterName: flag('master-name'),
-      clusterMode: ['cluster-mode', flags['cluster-mode']],
-      http: flag('http'),
-    },
-    workingDirectory(),
-  );
-}
-
-function listenFlag(prefix: Prefix): string {
+export function listenFlag(prefix: Prefix): string {
   return prefix === '' ? 'listen' : 'redis';
 }

@@ -4,14 +4,19 @@ import { advice, launch, omnikv, startNodes } from '../../../core/base/advice/in
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { listUsers } from '../../../core/admin/index.ts';
 import { configuredSettings, startGateway, stopGateway } from '../cluster/gateway-process.ts';
-import { findGateway, gatewayDirectoryOf, isGatewayConfigured } from '../cluster/gateway-record.ts';
-import { locateCluster, type Cluster, type ReachedCluster } from '../../../core/cluster/index.ts';
+import { findGateway, isGatewayConfigured } from '../cluster/gateway-record.ts';
+import {
+  localDirectoryOf,
+  locateCluster,
+  type Cluster,
+  type ReachedCluster,
+} from '../../../core/cluster/index.ts';
 import type { JoinReport } from '../../hosts/cluster/join-cluster.ts';
 import { gatewayNetwork } from '../cluster/gateway-network.ts';
 import { configurePort, planPort, type WantedPort } from '../cluster/port-setup.ts';
 import { readRedisConfig } from '../../../core/config/redis-config.ts';
 import type { ClusterFeature, Place } from '../../../core/cluster/directory/cluster-handle.ts';
-import { gatewayConfigOf } from './gateway-flags.ts';
+import { gatewayConfigOf } from './gateway-config.ts';
 import { renderGatewayStart } from './redis-gateway.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { howToConnect } from './connect-line.ts';
@@ -37,7 +42,7 @@ export function storesNoPassword(cluster: Cluster): boolean {
 
 /** A new Redis user would lock out the clients that connect without a password (N32). */
 export async function requirePasswords(location: ReachedCluster): Promise<void> {
-  const cluster = gatewayDirectoryOf(location);
+  const cluster = localDirectoryOf(location);
   if (cluster === undefined) return;
   if (!storesNoPassword(cluster) && (await findGateway(cluster))?.noPassword !== true) return;
   const message = 'the Redis gateway has --no-password, which excludes Redis users';
@@ -46,7 +51,7 @@ export async function requirePasswords(location: ReachedCluster): Promise<void> 
 
 /** Returns the URL of the gateway that runs in the directory, if it has a port. */
 export async function gatewayUrlOf(location: ReachedCluster): Promise<string | undefined> {
-  const cluster = gatewayDirectoryOf(location);
+  const cluster = localDirectoryOf(location);
   const { url, port } = (cluster && (await findGateway(cluster))) ?? {};
   return url ?? (port === undefined ? undefined : `redis://127.0.0.1:${port}`);
 }
@@ -116,7 +121,7 @@ export async function setUpGateway(
   plan: GatewayPlan | undefined,
   features: readonly ClusterFeature[],
 ): Promise<JsonObject> {
-  const cluster = gatewayDirectoryOf(locateCluster({ directory, features }))!;
+  const cluster = localDirectoryOf(locateCluster({ directory, features }))!;
   const isClient = pid === undefined;
   if (plan === undefined) {
     if (isClient && isGatewayConfigured(cluster))

@@ -1,5 +1,6 @@
 /** The part that the Redis gateway has in start, stop, restart, status and logs. */
 
+import { localDirectoryOf } from '../../../core/cluster/directory/find-cluster.ts';
 import { advice, omnikv } from '../../../core/base/advice/index.ts';
 import {
   describeGateway,
@@ -14,16 +15,21 @@ import {
 } from '../cluster/gateway-process.ts';
 import {
   findGateway,
-  gatewayDirectoryOf,
   isGatewayConfigured,
   type GatewayAddress,
 } from '../cluster/gateway-record.ts';
-import type { Cluster, ClusterLocation, StopOutcome } from '../../../core/cluster/index.ts';
+import type { Cluster, ClusterLocation } from '../../../core/cluster/index.ts';
 import { collectStatus, type ManagedCluster } from '../../../core/admin/index.ts';
 import { storeOf } from '../../../core/admin/status/store-usage.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { printable } from '../../../core/base/text.ts';
-import type { ProcessChoice } from '../../../cli/base/process-choice.ts';
+import type {
+  Choice,
+  ProcessContext,
+  ReportStop,
+  Restart,
+  Started,
+} from '../../../cli/base/command-feature.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { wrapText } from '../../../cli/terminal/wrap-text.ts';
@@ -36,32 +42,47 @@ interface ReportedGateway extends StartedGateway {
 
 export async function startChosenGateway(
   cluster: Cluster,
-  { gateway }: ProcessChoice,
+  choice: Choice,
   options: { readonly timeoutMs: number; readonly isForeground?: boolean },
 ): Promise<StartedGateway | undefined> {
-  const isWanted = gateway === 'named' || (gateway === 'implied' && isGatewayConfigured(cluster));
+  const isWanted = choice === 'named' || (choice === 'implied' && isGatewayConfigured(cluster));
   return isWanted ? await startGateway(cluster, options) : undefined;
 }
 
 /** A gateway that `omnikv redis` runs is stopped only if it is named. */
 export async function stopChosenGateway(
-  cluster: Cluster,
-  { gateway }: ProcessChoice,
-  timeoutMs: number,
-): Promise<StopOutcome | undefined> {
-  if (gateway === 'no') return undefined;
-  const running = await findGateway(cluster);
-  if (gateway === 'implied' && running?.isManaged !== true) return undefined;
+  { output, findDirectory, timeoutMs }: ProcessContext,
+  choice: Choice,
+): Promise<ReportStop> {
+  const cluster = findDirectory();
+  const running = choice === 'no' ? undefined : await findGateway(cluster);
+  if (choice !== 'named' && running?.isManaged !== true) return () => Promise.resolve({});
   if (running?.isSupervised === true) throw supervisedError();
-  return await stopGateway(cluster, timeoutMs);
+  const outcome = await stopGateway(cluster, timeoutMs);
+  if (outcome === 'alreadyDown') output.note('the Redis gateway was already down');
+  else output.line(`Redis gateway ${outcome}`);
+  return () => Promise.resolve({ redis: { outcome } });
 }
 
+/** A rolling restart keeps the gateway's connections, unless the gateway is named. */
 export async function restartChosenGateway(
+  context: ProcessContext,
+  { choice, isRolling }: Restart,
+): Promise<Started> {
+  const isKept = isRolling && choice !== 'named';
+  const started = isKept
+    ? undefined
+    : await restartGateway(context.findDirectory(), choice, context.timeoutMs);
+  const level = choice === 'named' && (await readLevel(context.reachCluster()));
+  return { render: () => ({ ...renderGatewayStart(context.output, started), ...level }) };
+}
+
+async function restartGateway(
   cluster: Cluster,
-  choice: ProcessChoice,
+  choice: Choice,
   timeoutMs: number,
 ): Promise<StartedGateway | undefined> {
-  const running = choice.gateway === 'no' ? undefined : await findGateway(cluster);
+  const running = choice === 'no' ? undefined : await findGateway(cluster);
   if (running === undefined) return await startChosenGateway(cluster, choice, { timeoutMs });
   if (running.isManaged) {
     // Read the settings first, so that a mistake in them leaves the gateway running.
@@ -69,14 +90,14 @@ export async function restartChosenGateway(
     await stopGateway(cluster);
     return await startGateway(cluster, { settings, timeoutMs });
   }
-  if (choice.gateway === 'implied') return undefined;
+  if (choice === 'implied') return undefined;
   if (running.isSupervised) return await renewSupervisedGateway(cluster, timeoutMs);
   const message = `process ${running.osPid} is omnikv redis, whose flags restart does not know`;
   throw new OmnikvError('OMNIKV_GATEWAY_RUNS', message);
 }
 
 /** The field `level` of the result of `restart redis`. It is null if no node reports the feature level. */
-export async function readLevel(cluster: ManagedCluster): Promise<JsonObject> {
+async function readLevel(cluster: ManagedCluster): Promise<JsonObject> {
   try {
     const status = await collectStatus(cluster, { timeoutMs: LEVEL_QUERY_MS });
     return { level: storeOf(status)?.level ?? null };
@@ -124,20 +145,13 @@ export function renderGatewayStart(
   return { redis };
 }
 
-export function renderGatewayStop(output: Output, outcome: StopOutcome | undefined): JsonObject {
-  if (outcome === undefined) return {};
-  if (outcome === 'alreadyDown') output.note('the Redis gateway was already down');
-  else output.line(`Redis gateway ${outcome}`);
-  return { redis: { outcome } };
-}
-
 /** Prints the gateway of this directory, if it runs or configures one, and those of other nodes. */
 export async function renderGatewayStatus(
   output: Output,
   location: ClusterLocation,
   reported: readonly GatewayOverview[] = [],
 ): Promise<JsonObject> {
-  const cluster = gatewayDirectoryOf(location);
+  const cluster = localDirectoryOf(location);
   const running = cluster && (await findGateway(cluster));
   const local = reported.filter(({ isRemote }) => !isRemote);
   const own = local.find(({ restartCount }) => restartCount === undefined);

@@ -2,9 +2,9 @@
 
 import type { Addition, ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 import { writeFileAtomically } from '../../../core/cluster/directory/cluster-files.ts';
-import { isRemote } from '../../../core/cluster/directory/find-cluster.ts';
+import { localDirectoryOf, isRemote } from '../../../core/cluster/directory/find-cluster.ts';
 import { GATEWAY_FILES, requireGatewayNames } from './gateway-files.ts';
-import { findGateway, gatewayDirectoryOf, isGatewayConfigured } from './gateway-record.ts';
+import { findGateway, isGatewayConfigured } from './gateway-record.ts';
 
 export const redisClusterFeature: ClusterFeature = {
   files: GATEWAY_FILES,
@@ -19,7 +19,7 @@ export const redisClusterFeature: ClusterFeature = {
     if (!isRemote(location)) return {};
     return {
       async isOwnGatewayDown() {
-        const own = gatewayDirectoryOf(location);
+        const own = localDirectoryOf(location);
         return own !== undefined && isGatewayConfigured(own) && !(await findGateway(own));
       },
     };

@@ -4,17 +4,10 @@ import * as z from 'zod/mini';
 
 import { PROCESS } from '../../../core/config/run-file.ts';
 import { machine } from '../../../core/base/platform/machine.ts';
-import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
-import { socketSurroundings } from '../../../core/base/platform/surroundings.ts';
 import type { ProcessIdentity } from '../../../core/base/platform/ports/processes.ts';
 import { readRecord, writeRecord } from '../../../core/cluster/directory/companion-record.ts';
 import { removeIfThere } from '../../../core/cluster/directory/cluster-files.ts';
-import { isRemote } from '../../../core/cluster/directory/find-cluster.ts';
-import type {
-  Cluster,
-  ClusterLocation,
-  Place,
-} from '../../../core/cluster/directory/cluster-handle.ts';
+import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 
 export interface GatewayAddress {
   /** The absolute path of the Unix socket. */
@@ -43,19 +36,6 @@ const FILE = z.extend(PROCESS, {
   isManaged: FLAG,
   isSupervised: FLAG,
 });
-
-/**
- * Returns the directory that holds a gateway's files, or undefined for a URL. A guest directory,
- * which has only seed addresses and credentials, is returned as a cluster without nodes.
- */
-export function gatewayDirectoryOf(location: ClusterLocation): Cluster | undefined {
-  if (!isRemote(location)) return location;
-  const { layout, clusterId, features } = location;
-  const environment = socketSurroundings();
-  return (
-    layout && { layout, clusterId, pids: [], environment, fileSystem: nodeFileSystem, features }
-  );
-}
 
 export function writeGatewayRecord(cluster: Place, record: GatewayRecord): void {
   writeRecord(cluster, cluster.layout.redisRunFile, record);

@@ -2,8 +2,10 @@
 
 import { runCompanion } from '../../../../core/cluster/companions/companion-main.ts';
 import { connectToCluster } from '../../../../core/cluster/directory/connect-to-cluster.ts';
-import { locateCluster } from '../../../../core/cluster/directory/find-cluster.ts';
-import { gatewayDirectoryOf } from '../../cluster/gateway-record.ts';
+import {
+  localDirectoryOf,
+  locateCluster,
+} from '../../../../core/cluster/directory/find-cluster.ts';
 import type { GatewaySettings } from '../../cluster/gateway-settings.ts';
 import { withCredential } from '../../../hosts/cluster/with-credential.ts';
 import { serveDirectory } from './directory-gateway.ts';
@@ -17,14 +19,14 @@ runCompanion<GatewaySettings>(async (context) => {
   const { directory, links, settings, isSupervised, onReady } = context;
   const features = [hostsClusterFeature, redisClusterFeature];
   const first = locateCluster({ directory, links, features });
-  const layout = gatewayDirectoryOf(first)!.layout.withGateway(settings.supervisedAs ?? 'redis');
+  const layout = localDirectoryOf(first)!.layout.withGateway(settings.supervisedAs ?? 'redis');
   const logger = context.openLog(layout.redisLogFile, 'redis');
   let server: GatewayServer | undefined;
   process.on('SIGHUP', () => server?.reloadSecrets());
   await withCredential(
     { location: first, logger, signal: context.signal },
     async (location, signal) => {
-      const cluster = { ...gatewayDirectoryOf(location)!, layout };
+      const cluster = { ...localDirectoryOf(location)!, layout };
       const client = await connectToCluster(location);
       const previous = server?.currentSettings;
       const credential = credentialNameOf(location);

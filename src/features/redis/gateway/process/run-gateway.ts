@@ -8,8 +8,11 @@ import type {
   Cluster,
   ClusterLocation,
 } from '../../../../core/cluster/directory/cluster-handle.ts';
-import { withResolvedLinks } from '../../../../core/cluster/directory/find-cluster.ts';
-import { gatewayDirectoryOf, type GatewayAddress } from '../../cluster/gateway-record.ts';
+import {
+  localDirectoryOf,
+  withResolvedLinks,
+} from '../../../../core/cluster/directory/find-cluster.ts';
+import { type GatewayAddress } from '../../cluster/gateway-record.ts';
 import { gatewaySettings } from '../../cluster/gateway-settings.ts';
 import { hasMoved, withCredential } from '../../../hosts/cluster/with-credential.ts';
 import { REDIS_SOCKET_NAME } from '../../../../core/config/cluster-layout.ts';
@@ -53,7 +56,7 @@ export async function runGateway(
   options: RunGatewayOptions,
 ): Promise<void> {
   const location = withResolvedLinks(given);
-  const directory = gatewayDirectoryOf(location);
+  const directory = localDirectoryOf(location);
   const cluster = options.socket === undefined ? directory : undefined;
   const readsFile = cluster !== undefined && options.ignoresFile !== true;
   const settings = gatewaySettings(directory, options.flags, { readsFile });
@@ -63,7 +66,7 @@ export async function runGateway(
   if (settings.network?.tls !== undefined) options.onReloadable(() => server?.reloadSecrets());
   try {
     await withCredential({ location, logger, signal: options.signal }, async (current, signal) => {
-      const own = gatewayDirectoryOf(current);
+      const own = localDirectoryOf(current);
       const client = await connectToCluster(current);
       const previous = server?.currentSettings;
       const credential = credentialNameOf(current);
