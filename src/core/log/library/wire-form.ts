@@ -9,10 +9,15 @@
  * the whole body as one string, which a program's own replacer and reviver leave alone.
  */
 
+import {
+  classOf,
+  decodeTagged,
+  encodeTagged,
+  type EncodingRules,
+} from '../../base/codec/tagged-json.ts';
 import { OmnikvError, reasonOf } from '../../base/errors.ts';
 import { isObject } from '../../base/json.ts';
 import { isPlainData } from '../storage/format/copy-value.ts';
-import { classOf, decodeData, encodeData } from '../../../features/machine/state/data-codec.ts';
 import type { Message, MessageBody } from '../omnipaxos/model/messages.ts';
 import { mistake } from './argument-checks.ts';
 
@@ -30,6 +35,7 @@ interface WithBody {
 }
 
 const ENCODED = 'encoded';
+const SENT: EncodingRules = { keepsHoles: true };
 /** A longer list is examined only if a serialiser reads it, which none does within one thread. */
 const MAX_EXAMINED_ENTRIES = 4;
 /** This ends the walk through a cyclic entry. */
@@ -49,7 +55,7 @@ function toJSON(this: Body): object {
   const entries = entriesOf(this) ?? [];
   if (entries.every(isPlainEntry)) return withoutForms(this);
   if (!exoticValues(entries).every(isEncodable)) return this;
-  return { kind: ENCODED, text: encodeData(withoutForms(this), 'sent') };
+  return { kind: ENCODED, text: encodeTagged(withoutForms(this), SENT) };
 }
 
 const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurable: true };
@@ -137,7 +143,7 @@ function withoutForms(body: Body): object {
 
 function decode(text: unknown, field: string): unknown {
   try {
-    return decodeData(text as string);
+    return decodeTagged(text as string);
   } catch (error) {
     throw mistake(`malformed message: body.${field}: ${reasonOf(error)}`);
   }
@@ -146,7 +152,7 @@ function decode(text: unknown, field: string): unknown {
 function wireFormOf(entry: unknown): WireForm {
   if (isPlainEntry(entry)) return null;
   const exotic = exoticValues(entry);
-  return exotic.every(isEncodable) ? encodeData(entry, 'sent') : exotic.length;
+  return exotic.every(isEncodable) ? encodeTagged(entry, SENT) : exotic.length;
 }
 
 function isPlainEntry(entry: unknown): boolean {
@@ -193,7 +199,7 @@ function exoticValues(value: unknown, found: unknown[] = [], seen = new Set<obje
   return found;
 }
 
-/** Whether `encodeData` keeps the type of an exotic value. */
+/** Whether `encodeTagged` keeps the type of an exotic value. */
 function isEncodable(value: unknown): boolean {
   if (!isObject(value)) return typeof value !== 'function' && typeof value !== 'symbol';
   const name = classOf(value);

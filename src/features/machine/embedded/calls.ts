@@ -13,7 +13,7 @@ import { SHED_MESSAGE, type MachineReply } from '../../../core/store/kv/operatio
 import { decodeData, encodeData, type Purpose } from '../state/data-codec.ts';
 import { isThenable } from '../state/machine-state.ts';
 import type { ErrorClass } from '../state/machine.ts';
-import { NotData } from '../state/not-data.ts';
+import { NotData } from '../../../core/base/codec/tagged-json.ts';
 import { readOnlyView } from '../state/read-only-view.ts';
 import { reviveThrown } from '../state/thrown.ts';
 

@@ -7,7 +7,7 @@
  */
 
 import { crc32 } from '../../../core/base/codec/checksum.ts';
-import { classOf } from './data-codec.ts';
+import { classOf } from '../../../core/base/codec/tagged-json.ts';
 
 const SEED = {
   undefined: 1,

@@ -6,10 +6,7 @@
 import { isDeepStrictEqual, types } from 'node:util';
 
 import { LEAVES } from './leaves.ts';
-import { NotData, stepOf } from './not-data.ts';
-
-/** What `Object.freeze`, `Object.seal` and `Object.preventExtensions` make of an object. */
-export type Integrity = 'frozen' | 'sealed' | 'fixed';
+import { NotData, stepOf, type Integrity } from '../../../core/base/codec/tagged-json.ts';
 
 /** Where an object is in the state. The path is read only for an error. */
 interface Location {
@@ -72,10 +69,6 @@ function sharedMemory(location: Location | undefined): NotData {
     return new NotData('an object with two byte arrays that share memory; copy one of them');
   const error = new NotData('one of two byte arrays that share memory; copy one of them');
   return Object.assign(error, { path: location.path });
-}
-
-export function isIndexOf(array: readonly unknown[], key: string | symbol): boolean {
-  return typeof key === 'string' && /^(?:0|[1-9]\d*)$/.test(key) && Number(key) < array.length;
 }
 
 export function integrityOf(value: object): Integrity | undefined {

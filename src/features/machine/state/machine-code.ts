@@ -2,7 +2,7 @@
 
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { checksumOf } from './checksum.ts';
-import { classOf } from './data-codec.ts';
+import { classOf } from '../../../core/base/codec/tagged-json.ts';
 import { withLaterClock } from './later-clock.ts';
 import type { MachineState } from './machine-state.ts';
 import type { AnyMachine } from './machine.ts';

@@ -25,7 +25,7 @@ import {
 import type { OperationReply } from '../../../core/store/kv/operations/replies.ts';
 import { decodeData, encodeData, type Purpose } from './data-codec.ts';
 import type { AnyMachine, ApplyContext } from './machine.ts';
-import { NotData } from './not-data.ts';
+import { NotData } from '../../../core/base/codec/tagged-json.ts';
 import type { DecodeCommand } from './parsed-commands.ts';
 import { WriteProbe } from './write-probe.ts';
 

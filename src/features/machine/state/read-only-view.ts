@@ -9,7 +9,7 @@
  * The stored state of feature level 10 has no frozen object and no instance, so none of it is exposed.
  */
 
-import { classOf } from './data-codec.ts';
+import { classOf } from '../../../core/base/codec/tagged-json.ts';
 import { LEAVES } from './leaves.ts';
 
 type Collection = Map<unknown, unknown> & Set<unknown>;

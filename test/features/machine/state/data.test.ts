@@ -9,7 +9,7 @@ import {
   encodeData,
   type Purpose,
 } from '../../../../src/features/machine/state/data-codec.ts';
-import { NotData } from '../../../../src/features/machine/state/not-data.ts';
+import { NotData } from '../../../../src/core/base/codec/tagged-json.ts';
 
 const copyOf = <T>(value: T): T => decodeData(encodeData(value)) as T;
 

@@ -2,9 +2,9 @@
 
 import { types } from 'node:util';
 
-import { classOf, hasHoles } from '../data-codec.ts';
+import { classOf, hasHoles, type Integrity } from '../../../../core/base/codec/tagged-json.ts';
 import { LEAVES } from '../leaves.ts';
-import { integrityOf, type Integrity } from '../loss-check.ts';
+import { integrityOf } from '../loss-check.ts';
 
 export type Fields = Record<string, unknown>;
 export type Collection = Map<unknown, unknown> & Set<unknown>;

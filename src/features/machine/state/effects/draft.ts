@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 
-import { classOf, hasHoles } from '../data-codec.ts';
+import { classOf, hasHoles } from '../../../../core/base/codec/tagged-json.ts';
 import { bytesOf } from '../leaves.ts';
 import { childOf, hasKey, isCollection, isObject, locks, put, remove } from './data.ts';
 import type { Collection } from './data.ts';

@@ -7,7 +7,7 @@
 
 import type { RecordedEffect } from '../../../../core/store/kv/operations/machine.ts';
 import type { AnyMachine, ApplyContext } from '../machine.ts';
-import { classOf } from '../data-codec.ts';
+import { classOf } from '../../../../core/base/codec/tagged-json.ts';
 import { shallowCopy } from './data.ts';
 import { NO_CHANGE } from './patch.ts';
 import { PlainRunner } from './plain-runner.ts';

@@ -2,10 +2,9 @@
 
 import { types } from 'node:util';
 
-import { classOf, hasHoles } from '../data-codec.ts';
+import { classOf, hasHoles, NotData } from '../../../../core/base/codec/tagged-json.ts';
 import { bytesOf, LEAVES } from '../leaves.ts';
 import { LossCheck } from '../loss-check.ts';
-import { NotData } from '../not-data.ts';
 import { changedRanges, compareElements, compareKeys, type Comparer } from './compare.ts';
 import {
   isCollection,

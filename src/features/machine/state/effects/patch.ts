@@ -1,8 +1,7 @@
 /** Reads and applies patches, whose format `README.md` describes. This runs no code of the user. */
 
-import { classOf } from '../data-codec.ts';
+import { classOf, type Integrity } from '../../../../core/base/codec/tagged-json.ts';
 import { bytesOf, LEAVES } from '../leaves.ts';
-import type { Integrity } from '../loss-check.ts';
 import { childOf, create, locks, put, remove, shallowCopy, type Collection } from './data.ts';
 
 /** Object 0 of every patch. */

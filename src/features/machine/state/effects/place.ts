@@ -1,4 +1,4 @@
-import { stepOf } from '../not-data.ts';
+import { stepOf } from '../../../../core/base/codec/tagged-json.ts';
 
 /** An object of a patch. For a stored one, this tells how to find it in the state before the patch. */
 export class Place {

@@ -9,7 +9,7 @@ import { decodeData, encodeData } from '../data-codec.ts';
 import { fieldsOf } from '../machine-code.ts';
 import { discardIfThenable, messageOf } from '../machine-state.ts';
 import type { AnyMachine, ApplyContext } from '../machine.ts';
-import { NotData } from '../not-data.ts';
+import { NotData } from '../../../../core/base/codec/tagged-json.ts';
 import { failureOf } from '../thrown.ts';
 import { deepCopy, isObject, type Fields } from './data.ts';
 import { diff } from './patch-writer.ts';

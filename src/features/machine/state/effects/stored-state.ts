@@ -1,6 +1,6 @@
 /** The replicated state of a user's machine. No code of the user can reach it, and only patches change it. */
 
-import { classOf } from '../data-codec.ts';
+import { classOf } from '../../../../core/base/codec/tagged-json.ts';
 import { LEAVES } from '../leaves.ts';
 import { childOf, deepCopy, hasKey, isObject, type Collection } from './data.ts';
 import { diff } from './patch-writer.ts';

@@ -3,9 +3,8 @@
  * `save` do not know a property. Carrying such properties over instead would undo migrations.
  */
 
-import { classOf } from '../data-codec.ts';
+import { classOf, stepOf } from '../../../../core/base/codec/tagged-json.ts';
 import { messageOf } from '../machine-state.ts';
-import { stepOf } from '../not-data.ts';
 import { deepCopy, isObject, type Collection, type Fields } from './data.ts';
 import type { Holder } from './patch.ts';
 import type { Release } from './release.ts';

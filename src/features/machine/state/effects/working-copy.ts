@@ -4,7 +4,7 @@
  * that depends on what the command has used.
  */
 
-import { classOf, hasHoles } from '../data-codec.ts';
+import { classOf, hasHoles } from '../../../../core/base/codec/tagged-json.ts';
 import { LEAVES } from '../leaves.ts';
 import { LossCheck } from '../loss-check.ts';
 import { convertChildren, create, isCollection, isObject, lock, locks, put } from './data.ts';
