@@ -5,6 +5,7 @@ import type { Machine } from '../state/machine.ts';
 import { admit } from './admission.ts';
 import { EmbeddedNode } from './embedded-node.ts';
 import { openNodeDirectory } from './node-directory.ts';
+import { NodeHandle } from './node-handle.ts';
 import type { ReplicatedNode, ReplicateOptions } from './replicated-node.ts';
 import { checkSource, fillIfNeeded, type BackupTools } from './restore.ts';
 import type { EmbeddedSettings } from './settings.ts';
@@ -22,7 +23,7 @@ export async function startNode<State extends object, Command, Result, Saved>(
   const startup = new Startup(settings, signal);
   const opened = await openNodeDirectory(settings);
   let { storage } = opened;
-  let node: EmbeddedNode<State, Command, Result>;
+  let node: EmbeddedNode;
   try {
     checkSource(settings, opened.admission, source);
     const applicant = { dirId: storage.identity.dirId, sourceId: source?.id };
@@ -31,18 +32,11 @@ export async function startNode<State extends object, Command, Result, Saved>(
       await storage.close();
       ({ storage } = await openNodeDirectory(settings));
     }
-    node = new EmbeddedNode({
-      settings,
-      application,
-      errorClasses: machine.errors,
-      storage,
-      admission,
-      writeFile,
-    });
+    node = new EmbeddedNode({ settings, application, storage, admission });
   } catch (error) {
     await storage.close();
     throw error;
   }
   await node.start(startup, { isRestart: opened.admission !== undefined });
-  return node;
+  return new NodeHandle(node, machine.errors, writeFile);
 }
