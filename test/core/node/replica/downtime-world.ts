@@ -29,16 +29,18 @@ class Host {
 export interface DowntimeOptions {
   readonly nodeCount?: number;
   readonly distances?: SnapshotDistances;
+  readonly hasRedis?: boolean;
 }
 
 export class DowntimeWorld {
   readonly world: ReplicaWorld;
   readonly #hosts = new Map<number, Host>();
 
-  constructor({ nodeCount = 3, distances }: DowntimeOptions = {}) {
-    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid, scheduler) =>
-      this.#optionsOf(pid, scheduler),
-    );
+  constructor({ nodeCount = 3, distances, hasRedis = true }: DowntimeOptions = {}) {
+    this.world = new ReplicaWorld(nodeCount, distances, {}, (pid, scheduler) => ({
+      ...this.#optionsOf(pid, scheduler),
+      ...(!hasRedis && { redis: undefined }),
+    }));
     this.write({ kind: 'setQuota', quotaBytes: undefined });
   }
 
