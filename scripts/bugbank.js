@@ -37,7 +37,7 @@ async function bundle(name, edits) {
   };
   const file = join(place, `${name}.mjs`);
   await build({
-    input: join(root, 'src/lab/gateway-simulator/index.ts'),
+    input: join(root, 'src/lab/gateway-simulator/simulate-seed.ts'),
     platform: 'node',
     external: /^[^./]/,
     plugins: [{ name: 'mutant', transform }],

@@ -66,7 +66,7 @@ export default class Simulate extends BaseCommand {
   async #runOne(flags: SimulateFlags): Promise<void> {
     const [{ LEGEND }, { simulateSeed }] = await Promise.all([
       import('../lab/simulator/index.ts'),
-      import('../lab/gateway-simulator/index.ts'),
+      import('../lab/gateway-simulator/simulate-seed.ts'),
     ]);
     const seed = flags.seed ?? drawSeed();
     // The run blocks the event loop, so Ctrl-C needs its default action to stop it.

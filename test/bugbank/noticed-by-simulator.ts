@@ -1,4 +1,4 @@
-import type * as Simulator from '../../src/lab/gateway-simulator/index.ts';
+import type * as Simulator from '../../src/lab/gateway-simulator/simulate-seed.ts';
 import { loaderOf } from './loader.ts';
 import { MUTANTS } from './mutants.ts';
 import { SEEDS } from './seeds.ts';
@@ -9,7 +9,9 @@ import { SEEDS } from './seeds.ts';
  */
 export async function isNoticedBySimulator(id: number, seedCount: number): Promise<boolean> {
   const load = loaderOf(`?mutant=${id}`);
-  const { simulateSeed } = await load<typeof Simulator>('src/lab/gateway-simulator/index.ts');
+  const { simulateSeed } = await load<typeof Simulator>(
+    'src/lab/gateway-simulator/simulate-seed.ts',
+  );
   const { features = [] } = MUTANTS.find((mutant) => mutant.id === id)!;
   const firstSeeds = Array.from({ length: seedCount }, (_, i) => BigInt(i + 1));
   const seeds = new Set([SEEDS.get(id) ?? 1n, ...firstSeeds]);

@@ -3,4 +3,4 @@
 export { startNode } from './embedded/start-node.ts';
 export { openMachineSource } from './machine-source.ts';
 export { writeRegularFile } from '../../core/files/output.ts';
-export { askCluster } from './embedded/status-of.ts';
+export { askCluster } from './embedded/cluster-status.ts';

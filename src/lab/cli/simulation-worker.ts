@@ -5,7 +5,7 @@
  */
 
 import { parentPort } from 'node:worker_threads';
-import { simulateSeed } from '../gateway-simulator/index.ts';
+import { simulateSeed } from '../gateway-simulator/simulate-seed.ts';
 import type { Feature, SimulationReport } from '../simulator/index.ts';
 
 export interface SeedJob {

@@ -257,9 +257,9 @@ export class Nemesis {
     const pid = this.#pick(prng, ['running']);
     if (pid === undefined || !victim.needed.canSpare(pid)) return;
     const compactedIdx = victim.node(pid).consensus.getCompactedIdx();
-    const isNeeded = [...victim.nodes.values()].some(
-      (peer) => peer.isAlive && peer.consensus.getDecidedIdx() < compactedIdx,
-    );
+    const isNeeded = victim.nodes
+      .values()
+      .some((peer) => peer.isAlive && peer.consensus.getDecidedIdx() < compactedIdx);
     if (isNeeded) victim.damageSnapshot(pid);
   }
 

@@ -25,7 +25,6 @@ import { followLog } from './log-follower.ts';
 import { Narrowings } from './narrowing.ts';
 import { Nemesis } from './nemesis.ts';
 import { startFromOldLog } from './old-log.ts';
-import { startRollouts } from './rollouts.ts';
 import { Outages } from './outages.ts';
 import { PreferredLeaderPhase } from './preferred-leader.ts';
 import { restoreCopies } from './copies/restore-copies.ts';
@@ -84,6 +83,8 @@ export type SimulationVerdict =
 const COORDINATING_CLIENTS = [4, 5];
 const REDIS_CLIENTS = [6, 7];
 const READER_CLIENT = 20;
+const MIN_ROLLOUT_GAP_MS = 300;
+const MAX_ROLLOUT_GAP_MS = 900;
 const DEFAULT_SAFETY_MS = 6_000;
 /** The checker's step limit, which is far more than the history of a run needs. */
 const MAX_CHECK_STEPS = 5_000_000;
@@ -275,4 +276,24 @@ function report(
             atMs: simulatedMs,
           },
   };
+}
+
+/**
+ * Restarts a node of a user's machine now and then while all run, until the faults end. The nodes thus
+ * meet other releases, as in a deployment.
+ */
+function startRollouts(world: World, prng: Prng, safetyMs: number): void {
+  const restartOne = (): void => {
+    const isWhole = world.pids.every((pid) => world.stateOf(pid) === 'running');
+    if (!isWhole) return;
+    const pid = prng.pick(world.pids);
+    world.kill(pid);
+    world.start(pid);
+  };
+  for (
+    let atMs = MIN_ROLLOUT_GAP_MS;
+    atMs < safetyMs;
+    atMs += prng.int(MIN_ROLLOUT_GAP_MS, MAX_ROLLOUT_GAP_MS)
+  )
+    world.queue.after(atMs * 1_000, restartOne);
 }

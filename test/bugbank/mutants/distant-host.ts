@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import type * as Simulator from '../../../src/lab/gateway-simulator/index.ts';
+import type * as Simulator from '../../../src/lab/gateway-simulator/simulate-seed.ts';
 import type { Mutant } from '../mutant.ts';
 
 const LEARNER = 'src/core/log/omnipaxos/roles/learner.ts';
@@ -19,7 +19,9 @@ function noticedBy(seed: bigint): Pick<Mutant, 'features' | 'kill'> {
   return {
     features,
     async kill(load) {
-      const { simulateSeed } = await load<typeof Simulator>('src/lab/gateway-simulator/index.ts');
+      const { simulateSeed } = await load<typeof Simulator>(
+        'src/lab/gateway-simulator/simulate-seed.ts',
+      );
       const known = runs.get(simulateSeed) ?? new Map<bigint, ReturnType<typeof simulateSeed>>();
       const run = known.get(seed) ?? simulateSeed({ seed, features });
       runs.set(simulateSeed, known.set(seed, run));

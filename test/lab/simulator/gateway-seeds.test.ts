@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 
-import { simulateSeed } from '../../../src/lab/gateway-simulator/index.ts';
+import { simulateSeed } from '../../../src/lab/gateway-simulator/simulate-seed.ts';
 import { SentWrites } from '../../../src/lab/gateway-simulator/process/sent-writes.ts';
 import { DISTANT_HOST_MARKS, GATEWAY_MARKS } from '../../../src/lab/simulator/base/marks.ts';
 import { simulate } from '../../../src/lab/simulator/index.ts';

@@ -7,7 +7,7 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { simulateSeed } from '../../../src/lab/gateway-simulator/index.ts';
+import { simulateSeed } from '../../../src/lab/gateway-simulator/simulate-seed.ts';
 import { MARKS, type Feature, type Mark } from '../../../src/lab/simulator/index.ts';
 import { SHORT_TURN } from '../../support/sweep.ts';
 

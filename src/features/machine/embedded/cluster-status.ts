@@ -1,10 +1,14 @@
 /** Collects the answers of `node.status()` and `statusOf` from the members. */
 
 import { OmnikvError } from '../../../core/base/errors.ts';
+import { isObject } from '../../../core/base/json.ts';
 import { compareLogs } from '../../../core/log/omnipaxos/model/ballot.ts';
 import type { Connector } from '../../../core/client/dispatch/connector.ts';
-import { askStatus, type Progress } from './node-contact.ts';
-import type { ClusterStatus, MemberStatus, NodeStatus } from './replicated-node.ts';
+import { wrongCall } from '../../../core/client/kv/program-error.ts';
+import { askStatus, connectorOf, type Progress } from './node-contact.ts';
+import type { ClusterStatus, MemberStatus, NodeStatus, StatusOptions } from './replicated-node.ts';
+import { contactOf } from './settings.ts';
+import { withDeadline } from './waiting.ts';
 
 export const STATUS_DEADLINE_MS = 1_000;
 
@@ -34,7 +38,7 @@ export async function askProgress(
 }
 
 /** A deposed leader may not know it yet, so of two leaders the one that has applied more counts. */
-export function clusterStatusOf(
+function clusterStatusOf(
   members: readonly number[],
   answers: readonly (NodeProgress | undefined)[],
 ): ClusterStatus {
@@ -66,4 +70,24 @@ export function nodeStatusOf(
   const newestIdx = Math.max(...all.map((answer) => answer?.appliedIdx ?? 0));
   const { pid: id, appliedIdx } = own;
   return { id, appliedIdx, lag: newestIdx - appliedIdx, ...clusterStatusOf(members, all) };
+}
+
+/** Asks the nodes of a machine for their status, without being one of them. */
+export async function askCluster(
+  machine: { readonly name: string },
+  options: StatusOptions,
+): Promise<ClusterStatus> {
+  if (!isObject(machine) || typeof machine.name !== 'string')
+    throw wrongCall('statusOf takes a machine, or an object with its name');
+  const contact = contactOf(machine.name, options);
+  const { deadlineMs = STATUS_DEADLINE_MS, signal } = options;
+  const connector = connectorOf(contact, (pid) => contact.endpoints.get(pid));
+  const pids = [...contact.endpoints.keys()];
+  const limits = { deadlineMs, signal, closing: new AbortController().signal };
+  return await withDeadline(limits, async (ending) => {
+    const answers = await Promise.all(pids.map((pid) => askProgress(connector, pid, ending)));
+    if (signal?.aborted === true)
+      throw new OmnikvError('OMNIKV_ABORTED', 'the call was aborted', { cause: signal.reason });
+    return clusterStatusOf(pids, answers);
+  });
 }

@@ -65,13 +65,11 @@ export class ComparisonBudget {
   }
 
   #add(name: string): CommandKind {
-    const kind = this.#kinds.get(name) ?? {
+    return this.#kinds.getOrInsert(name, {
       spent: 0,
       atMs: 0,
       suspectCount: 0,
       rejection: undefined,
-    };
-    this.#kinds.set(name, kind);
-    return kind;
+    });
   }
 }

@@ -57,10 +57,12 @@ export class ChosenPasswords {
   }
 
   #attemptsOf(user: StoredUser): Attempts {
-    const known = this.#attempts.get(user);
-    const attempts = known ?? { user, right: undefined, wrong: new Set(), waiting: new Set() };
-    this.#attempts.set(user, attempts);
-    return attempts;
+    return this.#attempts.getOrInsertComputed(user, () => ({
+      user,
+      right: undefined,
+      wrong: new Set(),
+      waiting: new Set(),
+    }));
   }
 
   /** The loop also visits the users that are added to the set while it runs. */

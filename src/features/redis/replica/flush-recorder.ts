@@ -101,9 +101,9 @@ export class FlushRecorder {
   #note(change: RecordedChange['change'], db: number): boolean {
     if (db >= REDIS_DATABASES) return false;
     this.#pending ??= { databases: new Map(), keyCount: 0, sizeBytes: 0 };
-    const databases = this.#pending.databases.get(change) ?? new Set();
+    const databases = this.#pending.databases.getOrInsert(change, new Set());
     const isNew = !databases.has(db);
-    this.#pending.databases.set(change, databases.add(db));
+    databases.add(db);
     return isNew;
   }
 

@@ -4,13 +4,17 @@ import { bytesOfText, type ByteString } from '../../../core/base/codec/byte-stri
 import { ChangeLog } from '../engine/execution/change-log.ts';
 import type { Capacity } from '../engine/execution/size-limits.ts';
 import { statisticsOf, type NodeStatistics } from '../engine/statistics/node-statistics.ts';
-import { KEYEVENT_FLAG, KEYSPACE_FLAG } from '../engine/model/notifications.ts';
+import { EVENT_CLASSES, KEYEVENT_FLAG, KEYSPACE_FLAG } from '../engine/model/notifications.ts';
 import { NO_EXPIRY } from '../../../core/store/kv/model/expiry.ts';
 import { REDIS_DATABASES } from '../../../core/store/kv/model/format-constants.ts';
 import type { Effect } from '../../../core/store/kv/redis/model/effect.ts';
 import type { StateObserver } from '../../../core/store/kv/state-observer.ts';
 import { undoFilesOf } from '../../../core/store/undo/undo-files.ts';
-import { DEFAULT_REDIS_WORK_LIMIT, REDIS_PART_BYTES } from '../../../core/base/limits.ts';
+import {
+  DEFAULT_REDIS_WORK_LIMIT,
+  MAX_REDIS_UNIT_BYTES,
+  REDIS_PART_BYTES,
+} from '../../../core/base/limits.ts';
 import type { CommandReply, EffectsCommand } from '../../../core/store/kv/operations/command.ts';
 import type {
   CommandListener,
@@ -20,12 +24,10 @@ import type {
 import type { Hold } from '../../../core/node/replica/requests/overdue-reads.ts';
 import { refuse, type Read, type Refusal } from '../../../core/node/replica/requests/request.ts';
 import { BatchRunner } from './batch-runner.ts';
-import { capacityOf } from './capacity.ts';
 import { ChosenPasswords, type Scrypt } from './chosen-passwords.ts';
 import { EventFeed } from './event-feed.ts';
 import { Eviction } from './eviction.ts';
 import { FlushRecorder } from './flush-recorder.ts';
-import { CAUSE_FLAGS, causeOf, type Cause } from './key-events.ts';
 import { Reads } from './reads.ts';
 import { Rounds } from './rounds.ts';
 import { settingsView, type StoredSettings } from './settings.ts';
@@ -43,6 +45,23 @@ export interface RedisServiceOptions {
   /** See `OverlapOptions.overlapMarginBytes`. The simulator uses less, because its quotas are small. */
   readonly overlapMarginBytes?: number | undefined;
 }
+
+/**
+ * The causes of a change, named as Redis names their events, and the flag that enables each. No command
+ * has logged these events. Every node derives them from the cause and the stored setting, so all nodes
+ * arrive at the same sequence (G33).
+ */
+const CAUSE_FLAGS = {
+  new: EVENT_CLASSES.new,
+  set: EVENT_CLASSES.string,
+  del: EVENT_CLASSES.generic,
+  expire: EVENT_CLASSES.generic,
+  persist: EVENT_CLASSES.generic,
+  expired: EVENT_CLASSES.expired,
+  hexpired: EVENT_CLASSES.hash,
+} as const;
+
+type Cause = keyof typeof CAUSE_FLAGS;
 
 export class RedisService implements RedisPort {
   readonly rounds: Rounds;
@@ -244,4 +263,26 @@ export class RedisService implements RedisPort {
     const kind = 'notification';
     this.events.recordNotification({ kind, index, db, key, event, isForKeyspace, isForKeyevent });
   }
+}
+
+/** Returns undefined if a command has logged the event, as it does for all but an expiry. */
+function causeOf(effect: Effect, isOfCommand: boolean): Cause | undefined {
+  if (effect.kind === 'drop' && effect.isExpired) return 'expired';
+  if (isOfCommand) return undefined;
+  // The only edit of a clock entry ends fields.
+  return effect.kind === 'edit' ? 'hexpired' : 'del';
+}
+
+/** Derives the limits on one large Redis command from the leader's memory and disk (G12). */
+function capacityOf({ consensus, memoryGuard, spareDisk }: RedisContext): Capacity {
+  const memoryBytes = memoryGuard?.headroom.commandBytes ?? Infinity;
+  const { sizeBytes = Infinity, forDeletesBytes = Infinity } = spareDisk?.() ?? {};
+  // The members may share one disk. Each logs the command, and its next snapshot may contain it.
+  const memberCount = consensus.getConfiguration()?.members.length ?? 1;
+  return {
+    memoryBytes: Math.max(MAX_REDIS_UNIT_BYTES, memoryBytes),
+    onOutOfMemory: memoryGuard?.noteRejection,
+    diskBytes: Math.floor(sizeBytes / (memberCount + 1)),
+    diskBytesWithoutGrowth: Math.floor(forDeletesBytes / memberCount),
+  };
 }

@@ -43,7 +43,7 @@ export class UserIndex {
 
   rightsOfName(name: ByteString): Rights | undefined {
     this.#update();
-    return [...this.#rights.values()].find(({ userName }) => userName === name);
+    return this.#rights.values().find(({ userName }) => userName === name);
   }
 
   /** A client with the rights of its gateway has the serial number 0, and is `default` in Redis. */
@@ -77,10 +77,7 @@ export class UserIndex {
     const serials = new Set(users?.map(({ serial }) => serial));
     for (const [name, passwords] of this.#byName)
       if (!passwords.some(({ serial }) => serials.has(serial))) this.#onRevoked(name);
-    this.#byName = new Map();
-    for (const user of users ?? []) {
-      this.#byName.set(user.name, [...(this.#byName.get(user.name) ?? []), user]);
-    }
+    this.#byName = Map.groupBy(users ?? [], ({ name }) => name);
     this.#names = new Map(users?.map(({ serial, name }) => [serial, name]));
     this.#rights = new Map(
       users?.map((user) => {

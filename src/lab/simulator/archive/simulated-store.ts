@@ -34,7 +34,7 @@ export class SimulatedStore {
   readonly requestCounts = { put: 0, get: 0, list: 0, delete: 0 };
 
   get sizeBytes(): number {
-    return [...this.objects.values()].reduce((sum, { length }) => sum + length, 0);
+    return this.objects.values().reduce((sum, { length }) => sum + length, 0);
   }
 
   get freeBytes(): number {

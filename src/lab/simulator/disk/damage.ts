@@ -46,9 +46,7 @@ function damageableFiles(volume: Volume): readonly Damageable[] {
     if (path.endsWith('.snap') && sizeBytes > 0) snapshots.push({ path, file: node, sizeBytes });
     if (!path.endsWith('.seg')) return;
     const directory = path.slice(0, path.lastIndexOf('/'));
-    const siblings = byDirectory.get(directory) ?? [];
-    siblings.push({ path, file: node, sizeBytes });
-    byDirectory.set(directory, siblings);
+    byDirectory.getOrInsert(directory, []).push({ path, file: node, sizeBytes });
   });
   const damageable = [...byDirectory.values()].flatMap((segments) => {
     segments.sort((a, b) => (a.path < b.path ? -1 : 1));

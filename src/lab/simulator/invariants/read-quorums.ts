@@ -45,7 +45,7 @@ export class ReadQuorumCheck {
       if (answer.kind === 'confirmedLeader') this.#roundAt.set(formatBallot(promise), moment);
       if (body.kind === 'redisRead' && answer.kind === 'redisPart' && answer.isUnconfirmed) {
         const key = body.batch.join();
-        this.#answered.set(key, [...(this.#answered.get(key) ?? []), promise]);
+        this.#answered.getOrInsert(key, []).push(promise);
       }
     };
   }

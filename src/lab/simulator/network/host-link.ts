@@ -35,9 +35,7 @@ export class Bottleneck {
 
   /** Calls `onPiece` whenever a further piece of the frame has left. */
   carry(flow: object, frame: Uint8Array, onPiece: Transfer['onPiece']): void {
-    const transfers = this.#flows.get(flow) ?? [];
-    transfers.push({ frame, onPiece, offset: 0 });
-    this.#flows.set(flow, transfers);
+    this.#flows.getOrInsert(flow, []).push({ frame, onPiece, offset: 0 });
     if (!this.#isBusy) this.#sendNext();
   }
 

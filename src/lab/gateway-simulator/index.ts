@@ -1,1 +1,0 @@
-export { simulateSeed } from './simulate-seed.ts';
