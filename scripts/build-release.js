@@ -10,7 +10,7 @@ import {
   REJECTED_COMMIT,
   resolveCommit,
   SUPPORTED_COMMIT,
-} from './support/built-commit.js';
+} from './support/built-commit.ts';
 
 const named = process.argv.slice(2);
 for (const revision of named.length > 0 ? named : [SUPPORTED_COMMIT, REJECTED_COMMIT]) {

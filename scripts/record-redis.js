@@ -6,7 +6,7 @@
 import { execa } from 'execa';
 
 import { inRoot } from './build/files.js';
-import { providePrograms } from './release/programs.js';
+import { providePrograms } from './release/programs.ts';
 
 const UNAVAILABLE = 69;
 const SERVERS = [

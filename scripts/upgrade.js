@@ -19,7 +19,7 @@ import {
   resolveCommit,
   SUPPORTED_COMMIT,
   SUPPORTED_LEVEL,
-} from './support/built-commit.js';
+} from './support/built-commit.ts';
 import { underCheckedLoad } from './support/checked-load.js';
 import { startJobLoad } from './support/job-load.js';
 import { createSandbox, killIfAlive, withCleanup } from './support/omnikv.js';

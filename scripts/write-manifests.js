@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 
 import { inRoot } from './build/files.js';
 import { derivedFiles } from './kubernetes/manifests.js';
-import { providePrograms } from './release/programs.js';
+import { providePrograms } from './release/programs.ts';
 
 const { path, missing } = await providePrograms(['helm']);
 if (missing.length > 0) throw new Error(missing.join('\n'));

@@ -35,7 +35,7 @@ interface Load {
 }
 
 /** scripts/ is JavaScript without types, so it is loaded by URL. */
-const PROGRAMS = new URL('../../scripts/release/programs.js', import.meta.url);
+const PROGRAMS = new URL('../../scripts/release/programs.ts', import.meta.url);
 
 const CLOUDS: readonly [Delays, Delays] = [
   { syncMs: 1, roundTripMs: 0.5 },

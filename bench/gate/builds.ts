@@ -6,7 +6,7 @@ interface BuiltCommits {
   readonly builtCommit: (commit: string) => string;
 }
 
-const MODULE = new URL('../../scripts/support/built-commit.js', import.meta.url);
+const MODULE = new URL('../../scripts/support/built-commit.ts', import.meta.url);
 
 const { resolveCommit, builtCommit } = (await import(MODULE.href)) as BuiltCommits;
 

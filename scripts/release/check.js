@@ -25,7 +25,7 @@ import {
   recordResults,
 } from './kept-results.js';
 import { PARTS, programsOf, VITEST } from './parts.js';
-import { providePrograms } from './programs.js';
+import { providePrograms } from './programs.ts';
 import { FAILED, GATE, groupBy, openParts } from './validity.js';
 import { readSource, recordedReleases, recordTree, sourceCommitsAfter } from './working-tree.js';
 
