@@ -15,7 +15,9 @@ import { join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execaNode } from 'execa';
 import { build } from 'rolldown';
-import { loadBugBank } from './support/load-bug-bank.js';
+import { applyEdits } from '../test/bugbank/mutant-plugin.ts';
+import { MUTANTS } from '../test/bugbank/mutants.ts';
+import { isWorthRecording, SEEDS } from '../test/bugbank/seeds.ts';
 import { readOptions } from './support/options.js';
 
 const options = readOptions({
@@ -98,7 +100,6 @@ function record(seeds) {
 }
 
 rmSync(place, { recursive: true, force: true });
-const { MUTANTS, applyEdits, SEEDS, isWorthRecording } = await loadBugBank(join(place, 'bank'));
 const { simulateSeed } = await import(pathToFileURL(await bundle('source', [])).href);
 
 const only = options.only === '' ? undefined : new Set(options.only.split(',').map(Number));

@@ -11,10 +11,11 @@
  */
 
 import { fork } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join, resolve } from 'node:path';
-import { bundleTests } from './support/bundle-tests.js';
+import { join } from 'node:path';
+import { hasPassed } from '../test/explore/job.ts';
+import { planJobs, UsageError } from '../test/explore/plan.ts';
+import { describeOutcome, formatCount, labelOf } from '../test/explore/report.ts';
 import { readOptions } from './support/options.js';
 
 const WORKER = join(import.meta.dirname, 'support/explore-worker.js');
@@ -44,16 +45,8 @@ try {
 }
 if (options.workers === 0) exitWithUsage('--workers must be at least 1');
 
-const reports = resolve(import.meta.dirname, '../reports');
-mkdirSync(reports, { recursive: true });
-const directory = mkdtempSync(join(reports, 'explore-'));
-process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
 process.on('SIGINT', () => process.exit(130));
 process.on('SIGTERM', () => process.exit(143));
-
-const urls = await bundleTests(['explore/job', 'explore/plan', 'explore/report'], directory);
-const [{ hasPassed }, { planJobs, UsageError }, { describeOutcome, formatCount, labelOf }] =
-  await Promise.all(urls.map((url) => import(url)));
 
 const only = options.only === '' ? [] : options.only.split(',');
 const mutant = options.mutant || undefined;
@@ -105,7 +98,7 @@ function search(worker, job) {
 async function work() {
   let worker;
   for (let job = waiting.shift(); job !== undefined; job = waiting.shift()) {
-    if (!worker?.connected) worker = fork(WORKER, [urls[0]], { execArgv: WORKER_FLAGS });
+    if (!worker?.connected) worker = fork(WORKER, { execArgv: WORKER_FLAGS });
     const { kind, outcome, cpuSeconds, reason } = await search(worker, job);
     totals.ended += 1;
     if (kind === 'failed') {

@@ -1,6 +1,6 @@
 /**
  * Checks the given projects with the native TypeScript compiler. The compiler is called by its
- * path, because the linter's TypeScript 5 also provides `tsc`.
+ * path, because the package `typescript`, which TypeDoc needs, also provides `tsc`.
  */
 
 import { execaNode } from 'execa';

@@ -1,4 +1,4 @@
-# Runs the README's two commands. The other checks of .ci/run need root and much longer.
+# Runs the README's two commands, and the static checks. The other checks of .ci/run need root and much longer.
 name: README
 
 on:
@@ -10,6 +10,17 @@ permissions:
   contents: read
 
 jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7.1.0
+        with:
+          node-version: 26
+      - run: npm ci && npm run check
   commands:
     strategy:
       fail-fast: false

@@ -6,6 +6,7 @@
  * `--repetitions 0` only starts the systems and checks that the delays reach them.
  */
 
+import { providePrograms } from '../../scripts/release/programs.ts';
 import { readArguments } from '../harness/arguments.ts';
 import { format, type Comparison } from '../harness/comparison.ts';
 import { median, renderTable } from '../harness/figures.ts';
@@ -16,10 +17,6 @@ import { JOB_CONCURRENCY, withJobs, type Jobs } from '../redis/jobs.ts';
 import { createEmulation, type Delays, type Emulation } from './emulation.ts';
 import { JOB_STORES, type JobStore, type RunningStore } from './systems.ts';
 import { STORE_TITLES } from './titles.ts';
-
-interface Programs {
-  readonly providePrograms: (names: string[]) => Promise<{ path: string; missing: string[] }>;
-}
 
 interface Side {
   readonly store: JobStore;
@@ -33,9 +30,6 @@ interface Load {
   /** Returns a figure for each row. */
   run(jobs: Jobs, durationMs: number): Promise<readonly number[]>;
 }
-
-/** scripts/ is JavaScript without types, so it is loaded by URL. */
-const PROGRAMS = new URL('../../scripts/release/programs.ts', import.meta.url);
 
 const CLOUDS: readonly [Delays, Delays] = [
   { syncMs: 1, roundTripMs: 0.5 },
@@ -152,7 +146,6 @@ await runScript('cloud', async () => {
   const given = readArguments({ only: names.join(','), repetitions: '3', duration: '2' });
   const stores = JOB_STORES.filter(({ name }) => given.subset('only').includes(name));
   const rounds = { count: given.count('repetitions'), durationMs: 1_000 * given.count('duration') };
-  const { providePrograms } = (await import(PROGRAMS.href)) as Programs;
   const postgres = given.list('only').includes('postgres') ? ['postgres'] : [];
   const { path, missing } = await providePrograms(['cc', 'redis-server', ...postgres]);
   if (missing.length > 0) throw new Error(missing.join('\n'));

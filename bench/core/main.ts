@@ -11,7 +11,7 @@
 import { readArguments } from '../harness/arguments.ts';
 import { runScript } from '../harness/script.ts';
 import { targetOf, type Comparison } from '../harness/comparison.ts';
-import { builtCommit, commitOf } from '../gate/builds.ts';
+import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
 import { reportTargets } from '../harness/targets.ts';
 import { checkoutProgram, compareBursts, compareCore, rustProgram } from './comparisons.ts';
 

@@ -17,7 +17,7 @@ import { countOf, readRunOptions, RUN_FLAGS, type RunOptions } from '../load/opt
 import { omnikvOf } from '../omnikv/omnikv-system.ts';
 import { driverUrlOf, omnikvAlone } from '../systems/systems.ts';
 import { withSystem } from '../systems/use-system.ts';
-import { builtCommit, commitOf } from './builds.ts';
+import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
 import { measureSlices, orderOf, type Side } from './pairs.ts';
 import { intervalOf, verdictOf, type Interval } from './verdict.ts';
 

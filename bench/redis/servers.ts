@@ -2,7 +2,7 @@
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { builtCommit, commitOf } from '../gate/builds.ts';
+import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
 import { commandOf, runOmnikv } from '../omnikv/omnikv-system.ts';
 import { startRedis, type RunningRedis } from '../peers/redis-system.ts';
 import { freePorts } from '../ports.ts';

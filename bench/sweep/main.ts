@@ -6,7 +6,7 @@
 
 import { join } from 'node:path';
 
-import { builtCommit, commitOf } from '../gate/builds.ts';
+import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
 import { readArguments } from '../harness/arguments.ts';
 import { median, renderTable } from '../harness/figures.ts';
 import { runScript, withStarted } from '../harness/script.ts';

@@ -12,7 +12,7 @@ const HAS_SWEEP = /\bsweep\(|\bIS_WHOLE_SWEEP\b|\/(crash-checks|host-cluster)\.t
 
 /**
  * A file belongs to the first part whose pattern matches its path below test/, so that a new file
- * always runs, and runs once. `programs` are names from programs.js. A part with a `subject` is
+ * always runs, and runs once. `programs` are names from programs.ts. A part with a `subject` is
  * shortened if none of those paths has changed since the previous release.
  */
 const SWEEPS = {

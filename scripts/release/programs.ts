@@ -9,12 +9,21 @@ const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omn
 /** Root's home is closed to other users, who run PostgreSQL, and Node.js in some tests. */
 const UNPRIVILEGED_CACHE = process.getuid?.() === 0 ? '/var/cache/omnikv-programs' : CACHE;
 
-/**
- * Each program comes from a package of Debian or of conda-forge. `command` is its name on the PATH,
- * and `check` is a shell command that succeeds if it is usable. `cache` is the folder for a conda package.
- * Neither has a recent enough version of a `manual` program, so the user must install it.
- */
-const PROGRAMS = {
+/** Each program comes from a package of Debian or of conda-forge, unless it is `manual`. */
+interface Program {
+  readonly debian?: string;
+  readonly conda?: string;
+  /** What the user must install, because neither source has a recent enough version. */
+  readonly manual?: string;
+  /** The program's name on the PATH. */
+  readonly command?: string;
+  /** A shell command that succeeds if the program is usable. */
+  readonly check?: string;
+  /** The folder for a conda package. */
+  readonly cache?: string;
+}
+
+const PROGRAMS: Readonly<Record<string, Program>> = {
   age: { debian: 'age' },
   aws: { conda: 'awscli=2.36' },
   cc: { debian: 'build-essential' },
@@ -77,10 +86,10 @@ const PROGRAMS = {
 const attempt = execa({ reject: false, stdio: ['ignore', 2, 2] });
 
 /** Only the program itself is linked here, so that the rest of its package hides nothing on the PATH. */
-const linkFolder = (name) => join(CACHE, `${name}.bin`);
+const linkFolder = (name: string): string => join(CACHE, `${name}.bin`);
 
-async function install(name) {
-  const { debian, conda, command = name, cache = CACHE } = PROGRAMS[name];
+async function install(name: string): Promise<void> {
+  const { debian, conda, command = name, cache = CACHE } = PROGRAMS[name]!;
   if (conda !== undefined) {
     const prefix = join(cache, name);
     await attempt`micromamba create --yes --quiet --prefix ${prefix} --channel conda-forge ${conda}`;
@@ -95,11 +104,13 @@ async function install(name) {
 }
 
 /** Returns a PATH with the programs, and advice for each one that could not be installed. */
-export async function providePrograms(names) {
-  let path = process.env.PATH;
+export async function providePrograms(
+  names: readonly string[],
+): Promise<{ path: string; missing: string[] }> {
+  let path = process.env.PATH ?? '';
   const missing = [];
   for (const name of names) {
-    const { debian, conda, manual, check = `command -v ${name}` } = PROGRAMS[name];
+    const { debian, conda, manual, check = `command -v ${name}` } = PROGRAMS[name]!;
     if (conda !== undefined) path = linkFolder(name) + delimiter + path;
     const options = { reject: false, env: { PATH: path } };
     const isMissing = async () => (await execa('bash', ['-c', check], options)).failed;

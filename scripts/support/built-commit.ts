@@ -16,7 +16,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-builds');
 
 /** The full hash of `revision`, or undefined if this clone lacks it. */
-export function resolveCommit(revision) {
+export function resolveCommit(revision: string): string | undefined {
   const args = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`];
   try {
     return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim();
@@ -25,11 +25,18 @@ export function resolveCommit(revision) {
   }
 }
 
+/** Like `resolveCommit`, but throws if this clone lacks the revision. */
+export function commitOf(revision: string): string {
+  const commit = resolveCommit(revision);
+  if (commit === undefined) throw new Error(`${revision} is not a commit of this repository`);
+  return commit;
+}
+
 /**
  * The directory of an installed and built checkout of `commit`, which callers must not modify.
  * The directory is renamed into place when it is complete, so an interrupted build is never used.
  */
-export function builtCommit(commit) {
+export function builtCommit(commit: string): string {
   const path = join(CACHE, commit);
   if (existsSync(path)) return path;
   mkdirSync(CACHE, { recursive: true });

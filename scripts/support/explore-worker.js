@@ -1,10 +1,10 @@
-/** Runs the searches that scripts/explore.js sends, one at a time. The argument is the URL of job.ts. */
+/** Runs the searches that scripts/explore.js sends, one at a time. */
 
-const loading = import(process.argv[2]);
+import { runJob } from '../../test/explore/job.ts';
+
 const parentPid = process.ppid;
 
 process.on('message', async (job) => {
-  const { runJob } = await loading;
   const began = process.cpuUsage();
   try {
     const outcome = await runJob(job, (counts, waitingCount) => {

@@ -6,12 +6,13 @@
  * file is changed.
  */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Plugin } from 'vitest/config';
 
 import type { Edit, Mutant } from './mutant.ts';
+import type * as Bank from './mutants.ts';
 
 const QUERY = /\?mutant=(\d+)$/;
 /** Type imports vanish when a module is compiled. */
@@ -23,7 +24,7 @@ const IMPORT = /^(?:import|export) (?!type )(?:[^;'"]* from )?'(\.[^']+)'|import
  */
 export function bugBankPlugin(root: string): Plugin {
   let loaded: Promise<MutantPlugin> | undefined;
-  const plugin = () => (loaded ??= bundleBank(root).then((bank) => mutantPlugin(root, bank)));
+  const plugin = () => (loaded ??= loadBank(root).then((bank) => mutantPlugin(root, bank)));
   return {
     name: 'omnikv:bug-bank',
     enforce: 'pre',
@@ -39,18 +40,10 @@ export function bugBankPlugin(root: string): Plugin {
   };
 }
 
-async function bundleBank(root: string): Promise<readonly Mutant[]> {
-  const url = pathToFileURL(join(root, 'scripts/support/load-bug-bank.js')).href;
-  const { loadBugBank } = (await import(/* @vite-ignore */ url)) as {
-    loadBugBank: (directory: string) => Promise<{ MUTANTS: readonly Mutant[] }>;
-  };
-  mkdirSync(join(root, 'reports'), { recursive: true });
-  const directory = mkdtempSync(join(root, 'reports/bug-bank-'));
-  try {
-    return (await loadBugBank(directory)).MUTANTS;
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+async function loadBank(root: string): Promise<readonly Mutant[]> {
+  // With a literal path, Vitest would bundle the bank into its configuration.
+  const url = pathToFileURL(join(root, 'test/bugbank/mutants.ts')).href;
+  return ((await import(/* @vite-ignore */ url)) as typeof Bank).MUTANTS;
 }
 
 interface MutantPlugin {

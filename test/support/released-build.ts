@@ -3,18 +3,18 @@
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-import { ROOT } from '../style/sources.ts';
+import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
 import { cliEnvironment } from './cli.ts';
 
-const builds = await import(join(ROOT, 'scripts/support/built-commit.js'));
-
-export const SUPPORTED_COMMIT: string = builds.SUPPORTED_COMMIT;
-export const SUPPORTED_LEVEL: number = builds.SUPPORTED_LEVEL;
-export const REJECTED_COMMIT: string = builds.REJECTED_COMMIT;
+export {
+  REJECTED_COMMIT,
+  SUPPORTED_COMMIT,
+  SUPPORTED_LEVEL,
+} from '../../scripts/support/built-commit.ts';
 
 /** Returns the directory of a built checkout. The first call for a commit builds it. */
 export async function releasedBuild(commit: string): Promise<string> {
-  return (await builds.builtCommit(builds.resolveCommit(commit))) as string;
+  return builtCommit(commitOf(commit));
 }
 
 /** Returns a function that runs a release's command in `cwd`, and resolves to its standard output. */
