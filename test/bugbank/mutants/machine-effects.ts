@@ -44,7 +44,7 @@ export const MACHINE_EFFECT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule F16',
     edits: [
       {
-        file: `${OUTCOMES}/recorded-outcomes.ts`,
+        file: 'src/core/node/replica/outcomes/recorded-outcomes.ts',
         find: 'this.#pieces.add(effects);',
         replace: '(this.#pieces.add(effects) ?? []);',
       },

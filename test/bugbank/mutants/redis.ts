@@ -212,8 +212,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: `${EXECUTION}/unit-context.ts`,
-        find: "if (mode === 'round') this.emit({ kind: 'drop', db, key, isExpired: true });",
-        replace: "if (mode === 'round');",
+        find: "this.emit({ kind: 'drop', db, key, isExpired: true });",
+        replace: '',
       },
     ],
     features,

@@ -63,8 +63,11 @@ describe('a replica without the Redis port', () => {
     const registered = answer(world, leader, leader.register(1));
     if (registered.kind !== 'executed' || registered.reply.kind !== 'registered')
       throw new Error(registered.kind);
-    const batch = batchOf(['SET a 1', 'FLUSHDB', `RPUSH jobs ${'x'.repeat(500)}`, 'SET b 2']);
-    answer(world, leader, leader.request(registered.reply.sessionId, 1, { kind: 'redis', batch }));
+    const { sessionId } = registered.reply;
+    ['SET a 1', 'FLUSHDB', `RPUSH jobs ${'x'.repeat(500)}`, 'SET b 2'].forEach((line, at) => {
+      const batch = batchOf([line]);
+      answer(world, leader, leader.request(sessionId, at + 1, { kind: 'redis', batch }));
+    });
     world.ticks(10);
     const { stateMachine } = world.node(2);
     expect(stateMachine.store.redis.keyCount).toBe(1);
