@@ -47,7 +47,10 @@ export class AuditLines {
         checkRights: () => (isDenied ? answer : undefined),
         grantOf: () => 'later',
       },
-      invite: () => Promise.resolve({ invitation: 'db1/secret', expiresAtMs: 0 }),
+      handlers: {
+        invite: () =>
+          Promise.resolve({ kind: 'invited', invitation: 'db1/secret', expiresAtMs: 0 }),
+      },
     };
     let handlers: AcceptedClientHandlers | undefined;
     const connection = {

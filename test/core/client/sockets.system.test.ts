@@ -178,8 +178,6 @@ it('R4: gets a hundred large values at once', async () => {
       grantOf: () => 'later',
     },
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
-    invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
-    exceedsQuota: () => false,
     describeStatus: () => JSON.stringify(STATUS),
     describeEvents: () => '[]',
     newDownload: () => new SnapshotDownload('/nowhere', new VirtualTime()),

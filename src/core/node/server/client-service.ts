@@ -2,9 +2,9 @@
  * Receives clients' requests and sends the responses. The replica's responses are sent with one
  * socket write per client and event loop turn.
  *
- * Reads and writes go to the replica; requests such as ping and status are answered here. Every
- * request on an open connection gets exactly one response, which the connection relies on to count
- * requests in flight.
+ * Reads and writes go to the replica; requests such as ping and status are answered here, or by
+ * a feature's handler. Every request on an open connection gets exactly one response, which the
+ * connection relies on to count requests in flight.
  */
 
 import { holderOf } from '../../base/identity.ts';
@@ -14,11 +14,7 @@ import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Refusal, ReplySink } from '../replica/requests/request.ts';
 import type { AcceptedClient } from '../../transport/accepted-client.ts';
-import type {
-  NewInvitation,
-  Reconfiguration,
-  ServerReplyBody,
-} from '../../store/wire/client-messages.ts';
+import type { Reconfiguration, ServerReplyBody } from '../../store/wire/client-messages.ts';
 import { isReplicaRequest, type ReceivedRequest } from '../../store/wire/client-request-codec.ts';
 import {
   isHandledBy,
@@ -26,20 +22,57 @@ import {
   type RequestFor,
   type RequestOf,
 } from '../../store/wire/requests.ts';
-import type { Operation } from '../../store/kv/operations/index.ts';
 import { DONE, type AuditLog } from '../../base/platform/audit-log.ts';
 import { actorOf, audited, type ClientSink } from './audited-sink.ts';
-import type { Invited } from '../../../features/hosts/access/invitations.ts';
 import type { MemberAudit } from './member-audit.ts';
-import { refusalOf } from '../../../features/hosts/access/own-requests.ts';
-import type { NodeAuthority } from '../../../features/hosts/authority/node-authority.ts';
 import { BusyNotices } from './busy-notices.ts';
-import type { BackupWatch } from '../../../features/backup/node/backup-watch.ts';
-import type { ReportedGateways } from '../../../features/redis/node/reported-gateways.ts';
 import type { RequestMeter } from './request-meter.ts';
-import type { TrafficReports } from '../../../features/redis/node/traffic-reports.ts';
 import type { SnapshotDownload } from './snapshot-download.ts';
 import { ticketBytes } from '../../store/kv/locks.ts';
+
+const PONG: ServerReplyBody = { kind: 'pong' };
+
+const NOT_SERVED: ServerReplyBody = {
+  kind: 'refused',
+  code: 'OMNIKV_USAGE',
+  message: 'this node does not serve that request',
+  leader: 0,
+};
+
+/** The requests that features answer, each with the response of a node that lacks the feature. */
+const WITHOUT_HANDLER = {
+  invite: NOT_SERVED,
+  rotateAuthority: NOT_SERVED,
+  renewalStatus: NOT_SERVED,
+  agreeToRescue: NOT_SERVED,
+  backupStored: PONG,
+  namedArchiveReport: PONG,
+  outdatedPlaces: PONG,
+  archiveDisk: PONG,
+  dropArchive: PONG,
+  archiveAssertion: PONG,
+  gatewayReport: PONG,
+  gatewayConnections: PONG,
+  gatewayAssertions: PONG,
+};
+
+type FeatureKind = keyof typeof WITHOUT_HANDLER;
+
+export interface Sender {
+  readonly connection: AcceptedClient;
+  /** The name of the client's credential. */
+  readonly credential: string;
+  /** The serial of the client's certificate. Undefined for a client that has all rights. */
+  readonly serial: number | undefined;
+}
+
+/** A handler that returns nothing confirms the request with `pong`. Its promise must not reject. */
+export type RequestHandlers = {
+  readonly [Kind in FeatureKind]?: (
+    body: RequestOf<Kind>,
+    sender: Sender,
+  ) => ServerReplyBody | Promise<ServerReplyBody> | void;
+};
 
 export interface ClientServiceOptions {
   readonly replica: Pick<
@@ -47,10 +80,7 @@ export interface ClientServiceOptions {
     'submit' | 'handOver' | 'checkRights' | 'grantOf' | 'followedBallot' | 'hasFailed'
   >;
   readonly members: () => AnswerTo<'members'>;
-  /** Rejects with an `OmnikvError` if no invitation was created. */
-  readonly invite: (invitation: NewInvitation) => Promise<Invited>;
-  /** Undefined for an embedded node, whose authority cannot be rotated. */
-  readonly authority?: Pick<NodeAuthority, 'rotate' | 'renewalStatus'> | undefined;
+  readonly handlers?: RequestHandlers | undefined;
   readonly meter: RequestMeter;
   readonly onRequest?: ((body: ReceivedRequest['body']) => void) | undefined;
   readonly audit?: AuditLog | undefined;
@@ -59,26 +89,17 @@ export interface ClientServiceOptions {
   readonly metrics: (showsOthers: boolean) => Promise<string>;
   /** Returns why writes are rejected while the node is founding a cluster (M14). */
   readonly whyWaiting?: (() => string | undefined) | undefined;
-  /** Whether this node leads and the write does not fit the quota in the applied state. */
-  readonly exceedsQuota: (operation: Operation) => boolean;
   /** Returns the `NodeStatus` as JSON, with or without the store's digests and other clients. */
   readonly describeStatus: (seesAll: boolean, credential: string) => string;
   /** Returns the node's recent events as JSON. */
   readonly describeEvents: () => string;
   readonly newDownload: () => SnapshotDownload;
   readonly reloadFaults: () => void;
-  readonly backups?:
-    | Pick<BackupWatch, 'receive' | 'recordAssertion' | 'recordOutdated' | 'recordDisk'>
-    | undefined;
-  readonly gateways?: ReportedGateways | undefined;
-  readonly traffic?: TrafficReports | undefined;
   readonly requestDigest: (atIdx: number) => void;
   /** Proposes new members. Returns why not, or undefined if they were proposed. */
   readonly reconfigure: (change: Reconfiguration) => Refusal | undefined;
   /** Checks or begins the abandonment of members. Returns why not, or undefined. */
   readonly abandon: (request: RequestOf<'abandon'>) => Refusal | undefined;
-  /** Undefined for an embedded node. Returns why the node does not agree, or undefined. */
-  readonly agreeToRescue?: (request: RequestOf<'agreeToRescue'>) => Refusal | undefined;
 }
 
 type AnswerOfRead = Extract<
@@ -102,25 +123,6 @@ const HAS_FAILED: ServerReplyBody = {
   message: 'the node has failed, and serves no reads or writes',
   leader: 0,
 };
-
-const NO_ROTATION: ServerReplyBody = {
-  kind: 'refused',
-  code: 'OMNIKV_USAGE',
-  message: 'the authority of an embedded cluster cannot be rotated',
-  leader: 0,
-};
-
-/** What backups, archivers and gateways tell a node, for its status and metrics. */
-type ReportKind =
-  | 'backupStored'
-  | 'namedArchiveReport'
-  | 'outdatedPlaces'
-  | 'archiveDisk'
-  | 'dropArchive'
-  | 'archiveAssertion'
-  | 'gatewayReport'
-  | 'gatewayConnections'
-  | 'gatewayAssertions';
 
 export class ClientService {
   readonly busyNotices = new BusyNotices(nodeClock);
@@ -230,11 +232,6 @@ export class ClientService {
       case 'members':
         reply(options.members());
         return;
-      case 'invite':
-      case 'rotateAuthority':
-      case 'renewalStatus':
-        void this.#serveAccess(body, serial).catch(asRefused).then(reply);
-        return;
       case 'followedBallot':
         reply({ kind: 'followedBallot', ballot: options.replica.followedBallot });
         return;
@@ -269,44 +266,26 @@ export class ClientService {
         reply(unlessRefused(options.reconfigure(body), { kind: 'reconfiguring' }));
         return;
       case 'abandon':
-        reply(unlessRefused(options.abandon(body), { kind: 'pong' }));
+        reply(unlessRefused(options.abandon(body), PONG));
         return;
-      case 'agreeToRescue':
-        reply(unlessRefused((options.agreeToRescue ?? noRescue)(body), { kind: 'pong' }));
+      default: {
+        const sender = { connection, credential: holderOf(connection.caller), serial };
+        const answer = this.#askFeature(body.kind, body, sender);
+        if (answer instanceof Promise) void answer.then(reply);
+        else reply(answer);
         return;
-      default:
-        this.#noteReport(connection, body);
+      }
     }
-    reply({ kind: 'pong' });
+    reply(PONG);
+  }
+
+  #askFeature<Kind extends FeatureKind>(kind: Kind, body: RequestOf<Kind>, sender: Sender) {
+    const handler = this.#options.handlers?.[kind];
+    return handler === undefined ? WITHOUT_HANDLER[kind] : (handler(body, sender) ?? PONG);
   }
 
   async #metrics(serial: number | undefined): Promise<ServerReplyBody> {
     return { kind: 'metrics', text: await this.#options.metrics(this.#seesAllKeys(serial)) };
-  }
-
-  async #serveAccess(
-    body: RequestOf<'invite' | 'rotateAuthority' | 'renewalStatus'>,
-    serial: number | undefined,
-  ): Promise<ServerReplyBody> {
-    const { authority, invite } = this.#options;
-    if (body.kind === 'invite') return { kind: 'invited', ...(await invite(body)) };
-    if (authority === undefined) return NO_ROTATION;
-    if (body.kind === 'renewalStatus') return authority.renewalStatus(serial);
-    await authority.rotate(body.phaseIdx);
-    return { kind: 'pong' };
-  }
-
-  #noteReport(connection: AcceptedClient, body: RequestOf<ReportKind>): void {
-    const { backups, gateways, traffic } = this.#options;
-    if (body.kind === 'gatewayReport') gateways?.record(holderOf(connection.caller), body.notice);
-    else if (body.kind === 'gatewayConnections')
-      traffic?.record(holderOf(connection.caller), body.notice);
-    else if (body.kind === 'gatewayAssertions')
-      gateways?.recordAssertions(holderOf(connection.caller), body.notice);
-    else if (body.kind === 'archiveAssertion') backups?.recordAssertion();
-    else if (body.kind === 'archiveDisk') backups?.recordDisk(body);
-    else if (body.kind === 'outdatedPlaces') backups?.recordOutdated(body);
-    else void backups?.receive(body, connection, holderOf(connection.caller));
   }
 
   #downloadOf(connection: AcceptedClient): SnapshotDownload {
@@ -341,14 +320,6 @@ function needsReplica(request: ReceivedRequest): boolean {
     kind === 'invite' ||
     kind === 'rotateAuthority'
   );
-}
-
-function noRescue(): Refusal {
-  return { code: 'OMNIKV_USAGE', message: 'an embedded node takes no part in a rescue', leader: 0 };
-}
-
-function asRefused(error: unknown): ServerReplyBody {
-  return { kind: 'refused', ...refusalOf(error) };
 }
 
 function unlessRefused(refusal: Refusal | undefined, answer: ServerReplyBody): ServerReplyBody {

@@ -1,44 +1,32 @@
-#!/usr/bin/env node
 /**
- * The node's program, which the cluster commands spawn and `omnikv run` loads into its own process.
- * It can also be run by hand: `node dist/core/server/main.bundle.cjs --dir CLUSTER --node PID`.
+ * The process of a node, which src/node-main.ts starts with the list of features.
  *
  * It loads no command-line framework. All exits are in this file or in fatal.ts: a signal, the
  * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
-import { advice, SHELL, startNodes, type Supervision } from '../../base/advice/index.ts';
+import { advice, SHELL, startNodes } from '../../base/advice/index.ts';
 import { parseSeeds, readClusterConfig } from '../../config/cluster-config.ts';
 import { ClusterLayout } from '../../config/cluster-layout.ts';
 import { readDirectoryLinks } from '../../base/platform/node/directory-links.ts';
 import { loadNodeConfig } from '../../config/node-config.ts';
 import { parseTcpEndpoint } from '../../base/endpoint.ts';
 import { EXIT, OmnikvError } from '../../base/errors.ts';
-import { keyOfToken } from '../../../features/hosts/founding/index.ts';
 import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../../base/limits.ts';
 import { FileLogger } from '../../base/platform/node/file-logger.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { setLateFlags } from '../../base/platform/memory/start-flags.ts';
 import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
-import { nodeScheduler } from '../../base/platform/node/node-scheduler.ts';
 import { requireNode } from '../../base/platform/node/node-version.ts';
 import { sleep } from '../../base/platform/node/real-time.ts';
 import { detectSupervision, nodeAudience } from '../../base/platform/supervisor.ts';
 import type { Companion, Restart } from '../../base/companion.ts';
 import type { Replacer } from '../../base/live-node.ts';
 import { parseServerArguments } from './arguments.ts';
-import { deleteKeysIfLast } from '../../../features/hosts/authority/removed-host.ts';
 import { describeExit, FatalHandler, type ExitingNode } from './fatal.ts';
-import { serveHealth } from '../../../features/hosts/port/health-server.ts';
-import type { FoundingSettings } from '../../../features/hosts/access/founding-service.ts';
-import { notifyWhenReady } from '../../../features/monitor/node/systemd.ts';
+import type { NodeFeature, NodeProcess, NodeSetup } from './node-feature.ts';
 import { RecentEvents } from './recent-events.ts';
-import {
-  awaitEndOfRescue,
-  isRescueUnderWay,
-  watchForRescue,
-} from '../../../features/backup/node/rescue-watch.ts';
 import { RunDirectory } from './run-directory.ts';
 import { ServerNode } from './server-node.ts';
 import { readVersion } from '../../base/package-path.ts';
@@ -93,17 +81,6 @@ export function allowReplacement(action: Replacer): void {
   replacer = action;
 }
 
-/** The new program, or the supervisor's next start, finds the mark and joins with a new id (M32). */
-async function endWhenReplaced(node: ServerNode, action: Replacer): Promise<void> {
-  const { kind, message } = await action(node.damaged);
-  if (isStopping) return;
-  if (kind === 'removed') fatal.end(new OmnikvError('OMNIKV_NODE_REMOVED', message));
-  logger?.flushNow();
-  restartAtOnce(message);
-  // The systemd unit restarts a node after this status, but not after 65.
-  process.exit(EXIT.unavailable);
-}
-
 const fatal = new FatalHandler({
   report(reported, error) {
     if (reported.code === 'OMNIKV_CORRUPT_DATA' && restartsOnDamage && !isStopping)
@@ -135,6 +112,37 @@ const fatal = new FatalHandler({
   },
 });
 
+/** These are getters, because `omnikv run` calls the functions above while the node opens its data. */
+const nodeProcess: NodeProcess = {
+  get supervision() {
+    return self?.supervision;
+  },
+  get gateway() {
+    return gateway;
+  },
+  get archiver() {
+    return archiver;
+  },
+  get replacer() {
+    return replacer;
+  },
+  get restart() {
+    return restart;
+  },
+  get isStopping() {
+    return isStopping;
+  },
+  restartAtOnce,
+  restartOrExit(reason) {
+    logger?.flushNow();
+    restartAtOnce(reason);
+    // The systemd unit restarts a node after this status, but not after 65.
+    return process.exit(EXIT.unavailable);
+  },
+  stop: (reason, afterStop) => stop(reason, afterStop),
+  fail: fatal.end,
+};
+
 /** A foreground node must not outlive the command that started it (S4). */
 function stopWithParent(): void {
   process.on('disconnect', () => {
@@ -142,12 +150,12 @@ function stopWithParent(): void {
   });
 }
 
-async function run(): Promise<void> {
+async function run(features: readonly NodeFeature[]): Promise<void> {
   const args = parseServerArguments(process.argv.slice(2));
   const { directory, pid, isSupervised } = args;
-  const founding = args.members && takeFounding(args.members);
-  hasOtherHosts = (founding?.members.length ?? 0) > 1;
-  const supervision = isSupervised ? detectSupervision(founding !== undefined, pid) : undefined;
+  const token = args.members && takeToken();
+  hasOtherHosts = (args.members?.length ?? 0) > 1;
+  const supervision = isSupervised ? detectSupervision(args.members !== undefined, pid) : undefined;
   self = { pid, directory, supervision };
   // `omnikv run` has already started the threads that write the log, and its supervisor decides
   // what it inherits.
@@ -167,43 +175,38 @@ async function run(): Promise<void> {
     base: { node: pid },
     copyTo: isSupervised ? process.stderr : undefined,
   });
-  onRemoved = (log) => deleteKeysIfLast(layout, pid, log);
+  onRemoved = (log) => features.forEach((feature) => feature.onRemoved?.(layout, pid, log));
   const version = readVersion();
   const events = new RecentEvents(logger, nodeClock);
   events.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
   if (isSupervised) completeFlags(logger);
   if (args.placement.leaderZone !== undefined && config.zone === undefined)
     logger.warn('flag-ignored', { flag: '--leader-zone', remedy: 'set --zone or OMNIKV_ZONE' });
-  const node = await ServerNode.open({
-    layout,
+  const setup: NodeSetup = {
+    pid,
     clusterId,
+    layout,
     config,
-    runDirectory,
-    version,
-    logger: events,
-    onFatal: fatal.end,
-    founding,
-    replacedAtMs: args.replacedAtMs,
-    // `omnikv run` calls `allowRestart` only after this module has been evaluated up to here.
-    restartsInPlace: () => restart !== undefined,
-    audience: supervision ? nodeAudience(supervision, directory) : SHELL,
+    args,
+    token,
     seeds: [
       ...(args.members ?? []).map((member) => parseTcpEndpoint(member)),
       ...parseSeeds(seeds, layout.clusterFile),
     ],
-  });
-  if (await isRescueUnderWay(layout)) return leaveForRescue(layout);
-  watchCompanions(node);
-  const http = args.http ?? config.http;
-  if (http !== undefined) await serveHealth(http, node.monitor, logger);
-  handleSignals(node, logger);
+    version,
+    audience: supervision ? nodeAudience(supervision, directory) : SHELL,
+    runDirectory,
+    process: nodeProcess,
+    logger: events,
+  };
+  const node = await ServerNode.open(setup, features);
+  stopInGoodOrder(node, logger);
+  process.on('SIGHUP', () => node.reload());
+  process.on('SIGCONT', () => node.continued());
   if (!(await node.start())) return;
-  stopForRescue(node, layout, supervision);
-  if (replacer !== undefined) endWhenReplaced(node, replacer).catch(fatal.end);
-  // The node already serves. This event also says that its gateway listens.
+  // The node already serves. The announcement also says that its gateway listens.
   await gateway?.firstStart;
-  events.info('started', { socket: layout.socketPath(pid) });
-  if (isSupervised) notifyWhenReady({ source: node.monitor, scheduler: nodeScheduler, logger });
+  node.announceStart();
 }
 
 /** Its paths stay valid if the directory is moved, or if it only links to the folders and is deleted (S12). */
@@ -212,33 +215,6 @@ function lastingLayoutOf(directory: string): ClusterLayout {
   const isRelative = fileSystem.status('.')?.identity === fileSystem.status(directory)?.identity;
   const links = readDirectoryLinks(directory);
   return new ClusterLayout({ directory, fileSystem, isRelative, links });
-}
-
-/** The node has opened its data during a rescue, and has sent nothing yet. */
-function leaveForRescue({ directory }: ClusterLayout): never {
-  restartAtOnce();
-  const message = `a rescue of ${directory} is in progress or was interrupted`;
-  // A supervisor restarts a node after this status, and `omnikv run` then waits for the rescue.
-  throw new OmnikvError('OMNIKV_NOT_RESCUED', message, { suggestions: [startNodes()] });
-}
-
-function stopForRescue(node: ServerNode, layout: ClusterLayout, supervision?: Supervision): void {
-  const onAsked = (): void => {
-    if (!isStopping) stop('rescue', () => endForRescue(layout, supervision));
-  };
-  watchForRescue(layout, () => node.hasQuorum, onAsked);
-}
-
-/** A new program has freed the node's memory, which the rescue needs for the same data. */
-async function endForRescue(layout: ClusterLayout, supervision?: Supervision): Promise<never> {
-  if (supervision === undefined) return process.exit(EXIT.done);
-  restart?.();
-  // The command runs in this container, and would end with it.
-  if (supervision.supervisor === 'container' || supervision.supervisor === 'kubernetes') {
-    stop = () => process.exit(EXIT.done);
-    await awaitEndOfRescue(layout);
-  }
-  return process.exit(EXIT.unavailable);
 }
 
 /** `omnikv run` lacks flags if Node.js could not start it again with them. */
@@ -252,10 +228,10 @@ function completeFlags(log: FileLogger): void {
 }
 
 /** Removes the token from the environment, so that no child process inherits it. */
-function takeFounding(members: readonly string[]): FoundingSettings {
-  const key = keyOfToken(process.env.OMNIKV_TOKEN ?? '');
+function takeToken(): string | undefined {
+  const token = process.env.OMNIKV_TOKEN;
   delete process.env.OMNIKV_TOKEN;
-  return { members, key };
+  return token;
 }
 
 function isolateSpawnedProcess(): void {
@@ -282,12 +258,12 @@ function checkProcess(): void {
  * Until the node is open, a signal exits at once, which is safe because a kill loses nothing (S1,
  * S2).
  */
-let stop = (_reason: string, _end?: () => Promise<never>): void => process.exit(EXIT.done);
+let stop = (_reason: string, _afterStop?: () => Promise<number>): void => process.exit(EXIT.done);
 let isStopping = false;
 
 /** Makes the first signal stop the node gracefully, and the second exit immediately (S1). */
 function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
-  stop = (reason, end = () => process.exit(EXIT.done)) => {
+  stop = (reason, afterStop) => {
     stop = () => process.exit(EXIT.failed);
     isStopping = true;
     log.info('stopping', { reason });
@@ -297,25 +273,15 @@ function stopInGoodOrder(node: ServerNode, log: FileLogger): void {
       process.exit(EXIT.failed);
     }, SHUTDOWN_GRACE_MS).unref();
     stopWithCompanions(node)
-      .then(() => {
+      .then(async () => {
         clearTimeout(timer);
         log.info('stopped');
         log.flushNow();
-        return end();
+        stop = () => process.exit(EXIT.done);
+        process.exit(afterStop === undefined ? EXIT.done : await afterStop());
       })
       .catch(fatal.end);
   };
-}
-
-function handleSignals(node: ServerNode, log: FileLogger): void {
-  stopInGoodOrder(node, log);
-  process.on('SIGHUP', () => node.reloadCertificates());
-  process.on('SIGCONT', () => node.continued());
-}
-
-function watchCompanions(node: ServerNode): void {
-  if (gateway !== undefined) node.gateway.attach(gateway);
-  if (archiver !== undefined) node.monitor.archiver.attach(archiver);
 }
 
 /** The gateway may need this node for its last commands, and the archiver to fetch their writes. */
@@ -327,15 +293,18 @@ async function stopWithCompanions(node: ServerNode): Promise<void> {
   await archived;
 }
 
-// Set this before any file is created, so that other users cannot access the data (D1).
-process.umask(0o077);
-process.on('SIGTERM', () => stop('SIGTERM'));
-process.on('SIGINT', () => stop('SIGINT'));
-// If the log file was moved, writing a line opens a new one (S11). Without a listener, SIGHUP would
-// end the process, and SIGUSR1 would open a debugger to every user of the machine.
-for (const signal of ['SIGHUP', 'SIGUSR1'] as const) {
-  process.on(signal, () => logger?.info('signal', { signal }));
+/** Runs the node that the command line names, until the process exits. */
+export function runNode(features: readonly NodeFeature[]): void {
+  // Set this before any file is created, so that other users cannot access the data (D1).
+  process.umask(0o077);
+  process.on('SIGTERM', () => stop('SIGTERM'));
+  process.on('SIGINT', () => stop('SIGINT'));
+  // If the log file was moved, writing a line opens a new one (S11). Without a listener, SIGHUP would
+  // end the process, and SIGUSR1 would open a debugger to every user of the machine.
+  for (const signal of ['SIGHUP', 'SIGUSR1'] as const) {
+    process.on(signal, () => logger?.info('signal', { signal }));
+  }
+  process.on('uncaughtException', fatal.end);
+  process.on('unhandledRejection', fatal.end);
+  run(features).catch(fatal.end);
 }
-process.on('uncaughtException', fatal.end);
-process.on('unhandledRejection', fatal.end);
-run().catch(fatal.end);

@@ -28,15 +28,12 @@ const RECORD = z.extend(PROCESS, {
 
 export class ArchiverWatch {
   readonly #layout: ClusterLayout;
-  #companion: Companion | undefined;
+  readonly #companion: Companion | undefined;
   /** The process that the last inspection found to be gone or suspended. */
   #inactive: ProcessIdentity | undefined;
 
-  constructor(layout: ClusterLayout) {
+  constructor(layout: ClusterLayout, companion: Companion | undefined) {
     this.#layout = layout;
-  }
-
-  attach(companion: Companion): void {
     this.#companion = companion;
   }
 

@@ -6,10 +6,13 @@
 
 import { stat } from 'node:fs/promises';
 
+import { startNodes } from '../../../core/base/advice/index.ts';
+import { EXIT, OmnikvError } from '../../../core/base/errors.ts';
 import { RUN_FILE_CHECK_MS } from '../../../core/base/limits.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { isDirectoryHeld } from '../../../core/base/platform/held-directory.ts';
 import { sleep } from '../../../core/base/platform/node/real-time.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 
 /** The command prints its result in this time after it has freed the lock. */
 const LAST_WORDS_MS = 2_000;
@@ -21,30 +24,47 @@ type RescuePaths = Pick<ClusterLayout, 'rescueDirectory' | 'rescueMarkerFile'>;
  * locked its data, and a rescue checks that lock after it has taken its own, so one of the two sees
  * the other.
  */
-export async function isRescueUnderWay(layout: RescuePaths): Promise<boolean> {
+async function isRescueUnderWay(layout: RescuePaths): Promise<boolean> {
   // If the disk hangs, these calls block a pool thread and not the event loop (R8).
   const exists = (path: string) => stat(path).then(Boolean, () => false);
   if (!(await exists(layout.rescueDirectory))) return false;
   return (await exists(layout.rescueMarkerFile)) || (await isDirectoryHeld(layout.rescueDirectory));
 }
 
-/** Calls `stop` once, when a rescue asks for it. A node with a quorum never stops for one. */
-export function watchForRescue(
-  layout: RescuePaths,
-  hasQuorum: () => boolean,
-  stop: () => void,
-): void {
+/** Does not return if the node has opened its data during a rescue. It must have sent nothing yet. */
+export async function leaveIfRescued({ layout, process }: NodeContext): Promise<void> {
+  if (!(await isRescueUnderWay(layout))) return;
+  process.restartAtOnce();
+  const message = `a rescue of ${layout.directory} is in progress or was interrupted`;
+  // A supervisor restarts a node after this status, and `omnikv run` then waits for the rescue.
+  throw new OmnikvError('OMNIKV_NOT_RESCUED', message, { suggestions: [startNodes()] });
+}
+
+/** Stops the node when a rescue asks for it. A node with a quorum never stops for one. */
+export function watchForRescue(node: NodeContext): void {
+  const { layout, quorum, process } = node;
+  const hasQuorum = (): boolean => quorum.withoutQuorum === undefined;
   const check = async (): Promise<void> => {
     const isAsked = !hasQuorum() && (await isRescueUnderWay(layout).catch(() => false));
-    if (isAsked && !hasQuorum()) stop();
-    else later();
+    if (!isAsked || hasQuorum()) later();
+    else if (!process.isStopping) process.stop('rescue', () => endForRescue(node));
   };
   const later = (): void => void setTimeout(() => void check(), RUN_FILE_CHECK_MS).unref();
   later();
 }
 
-/** Resolves when the command has finished or died. */
-export async function awaitEndOfRescue({ rescueDirectory }: RescuePaths): Promise<void> {
-  while (await isDirectoryHeld(rescueDirectory)) await sleep(RUN_FILE_CHECK_MS);
-  await sleep(LAST_WORDS_MS);
+/**
+ * Resolves to the exit status. A new program has freed the node's memory, which the rescue needs for
+ * the same data.
+ */
+async function endForRescue({ layout, process }: NodeContext): Promise<number> {
+  const { supervision } = process;
+  if (supervision === undefined) return EXIT.done;
+  process.restart?.();
+  // The command runs in this container, and would end with it.
+  if (supervision.supervisor === 'container' || supervision.supervisor === 'kubernetes') {
+    while (await isDirectoryHeld(layout.rescueDirectory)) await sleep(RUN_FILE_CHECK_MS);
+    await sleep(LAST_WORDS_MS);
+  }
+  return EXIT.unavailable;
 }

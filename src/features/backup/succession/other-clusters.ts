@@ -1,70 +1,64 @@
 /** Connects the search for successors, predecessors, siblings and abandoned halves to a node's port and files. */
 
+import { formatEndpoint } from '../../../core/base/endpoint.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import type { Credentials } from '../../../core/transport/credentials.ts';
 import { describeAuthority, readNodeCredentials } from '../../hosts/certificates/index.ts';
-import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
-import type { AuditLog } from '../../../core/base/platform/audit-log.ts';
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
+import type { HostsPart } from '../../hosts/node/hosts-part.ts';
+import type { NodeNetwork } from '../../hosts/node/node-network.ts';
 import { offerByCertificate, PORT_SERVICES } from '../../hosts/port-services/index.ts';
 import type { CallService, NodeAnswer, NodeCall } from '../../hosts/port/node-service.ts';
-import type { KvStateMachine } from '../../../core/store/kv/index.ts';
 import { predecessorsOf, type Predecessor } from '../../../core/store/kv/predecessors.ts';
 import type { Rival, Sibling } from '../../../core/store/wire/node-conditions.ts';
-import { AbandonedHalves, type AbandonedHalvesOptions } from './abandoned-halves.ts';
+import { AbandonedHalves } from './abandoned-halves.ts';
 import {
   FormerCertificates,
   hintOf,
   withNames,
   type NamedCredentials,
 } from './former-certificates.ts';
-import type { Retirement } from './retirement.ts';
-import { Siblings, type SiblingsOptions } from './siblings.ts';
-import { Succession, type SuccessionOptions } from './succession.ts';
-
-/** What this file needs of the node's port. */
-interface Port {
-  readonly credentials: Credentials | undefined;
-  call(
-    address: string,
-    call: Pick<NodeCall, 'protocol' | 'requestFor' | 'hints' | 'asksUntrusted'>,
-    credentials?: Credentials,
-  ): Promise<NodeAnswer | undefined>;
-}
-
-export interface OtherClustersOptions
-  extends
-    Omit<SuccessionOptions, 'predecessors' | 'ignored' | 'call' | 'clock' | 'wallMs' | 'scheduler'>,
-    Pick<AbandonedHalvesOptions, 'pid' | 'configuration'>,
-    Pick<SiblingsOptions, 'gatewayCount'> {
-  readonly layout: ClusterLayout;
-  readonly stateMachine: Pick<KvStateMachine, 'access' | 'store' | 'isLoading' | 'appliedIdx'>;
-  readonly retirement: Retirement;
-  readonly network: () => Port;
-  readonly audit: AuditLog;
-}
+import { Retirement } from './retirement.ts';
+import { Siblings } from './siblings.ts';
+import { Succession } from './succession.ts';
 
 export class OtherClusters {
   readonly services: readonly CallService[];
-  readonly #options: OtherClustersOptions;
+  readonly #node: NodeContext;
+  readonly #hosts: HostsPart;
+  readonly #network: NodeNetwork;
+  /** The address that this node advertises. */
+  readonly #address: string;
+  readonly #retirement: Retirement;
   readonly #former: FormerCertificates;
   readonly #succession: Succession;
   readonly #halves: AbandonedHalves;
   readonly #siblings: Siblings;
 
-  constructor(options: OtherClustersOptions) {
-    const { layout, pid, retirement, stateMachine, members, audit, logger } = options;
+  /** The node must have a port. */
+  constructor(node: NodeContext, hosts: HostsPart, gatewayCount: () => number) {
+    const { clusterId, layout, pid, config, stateMachine, replica, links, logger } = node;
+    const { audit, socketServer } = node.host;
+    const { access, damaged } = hosts;
+    const retirement = new Retirement({ fileSystem: nodeFileSystem, layout, pid, logger });
+    this.#node = node;
+    this.#hosts = hosts;
+    this.#network = hosts.network!;
+    this.#address = formatEndpoint(config.network!.advertise);
+    this.#retirement = retirement;
     const ports = {
-      ...options,
+      clusterId,
+      address: this.#address,
       clock: nodeClock,
       wallMs: () => Date.now(),
       scheduler: nodeScheduler,
+      logger,
       predecessors: () => this.#predecessors(),
-      memberAddresses: () => members().map(({ address }) => address),
+      memberAddresses: () => access.loggedMembers().map(({ address }) => address),
     };
-    this.#options = options;
     this.#former = new FormerCertificates(
       nodeFileSystem,
       layout.formerCertificatesFile(pid),
@@ -72,11 +66,31 @@ export class OtherClusters {
     );
     this.#succession = new Succession({
       ...ports,
+      members: () => access.loggedMembers(),
+      isCut: (peer) => links.faultTo(peer)?.isCut === true,
+      isRemote: (peer) => access.endpointOf(peer) !== undefined,
+      isTaken: (peer) => links.failedDial(peer)?.isUntrusted === true,
       ignored: retirement.ignored,
+      steadyForMs: () => node.quorum.steadyForMs,
+      onRetiring: (successor) => {
+        retirement.store(successor);
+        // The memory may have writes that the successor lacks, and a backup must still connect.
+        if (damaged.withdraw()) return;
+        links.close();
+        socketServer.stopAccepting();
+        replica.refuseNew();
+      },
+      onRetired: (successor) => {
+        const error = retirement.errorFor(successor);
+        if (damaged.isWithdrawn) logger.error('retired', { reason: error.message });
+        else node.process.fail(error);
+      },
       call: (address, requestFor) => this.#call('succession', address, requestFor),
     });
     this.#halves = new AbandonedHalves({
       ...ports,
+      pid,
+      configuration: () => replica.configuration,
       abandoned: () => retirement.abandoned,
       call: ({ address, issuer }, requestFor) => {
         const former = this.#former.entries.find((each) => each.issuer === issuer);
@@ -85,6 +99,7 @@ export class OtherClusters {
     });
     this.#siblings = new Siblings({
       ...ports,
+      gatewayCount,
       appliedIdx: () => stateMachine.appliedIdx,
       call: async (address, { contact }, requestFor) => {
         const names = contact?.authorities.map((each) => describeAuthority(each).name);
@@ -124,12 +139,12 @@ export class OtherClusters {
 
   /** The ids of the predecessors whose nodes dial this node's address, and believe a certificate of it. */
   get retires(): readonly string[] {
-    const { address, stateMachine } = this.#options;
+    const { stateMachine } = this.#node;
     const issuers = [this.#own, ...this.#former.entries].map(({ issuer }) => issuer);
     const retires = ({ contact }: Predecessor): boolean => {
       if (contact === undefined)
         return stateMachine.access.authority?.inheritedId !== undefined || issuers.length > 1;
-      const isDialled = contact.addresses.length === 0 || contact.addresses.includes(address);
+      const isDialled = contact.addresses.length === 0 || contact.addresses.includes(this.#address);
       return (
         isDialled &&
         contact.authorities.some((each) => issuers.includes(describeAuthority(each).name))
@@ -142,10 +157,9 @@ export class OtherClusters {
 
   /** Remembers the other members before the log forgets their addresses. */
   onNarrowed(survivors: readonly number[]): void {
-    const { members, retirement } = this.#options;
     const { issuer } = this.#own;
-    const lost = members().filter(({ pid }) => !survivors.includes(pid));
-    retirement.storeAbandoned([
+    const lost = this.#hosts.access.loggedMembers().filter(({ pid }) => !survivors.includes(pid));
+    this.#retirement.storeAbandoned([
       ...this.#halves.watched.filter((earlier) => !lost.some(({ pid }) => pid === earlier.pid)),
       ...lost.map(({ pid, address }) => ({ pid, address, issuer, atMs: Date.now() })),
     ]);
@@ -153,7 +167,7 @@ export class OtherClusters {
 
   /** Call this before a rotation replaces the node's certificate. Throws if it must be repeated. */
   keepCertificate(): void {
-    const { layout, clusterId, pid, stateMachine } = this.#options;
+    const { layout, clusterId, pid, stateMachine } = this.#node;
     if (stateMachine.isLoading)
       throw new OmnikvError('OMNIKV_OVERLOADED', 'the node is still loading its data');
     const inheritedId =
@@ -178,15 +192,15 @@ export class OtherClusters {
     { credentials, hints } = this.#own,
   ): Promise<NodeAnswer | undefined> {
     const call = { protocol: PORT_SERVICES[service].name, requestFor, hints, asksUntrusted: true };
-    return this.#options.network().call(address, call, credentials);
+    return this.#network.call(address, call, credentials);
   }
 
   get #own(): NamedCredentials {
-    return withNames(this.#options.network().credentials!);
+    return withNames(this.#network.credentials!);
   }
 
   #predecessors(): readonly Predecessor[] {
-    return predecessorsOf(this.#options.stateMachine.store.redis);
+    return predecessorsOf(this.#node.stateMachine.store.redis);
   }
 
   #oldAuthorities(): readonly string[] {

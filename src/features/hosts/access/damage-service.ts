@@ -2,64 +2,56 @@
 
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { answerToDamaged, type DamageAnswer, type DamagedNode } from '../founding/index.ts';
-import type { Clock, Logger } from '../../../core/base/platform/ports/index.ts';
+import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import type { Handler } from '../port-services/index.ts';
-import type { Roster } from '../../../core/store/kv/model/access.ts';
-import type { Replica } from '../../../core/node/replica/replica.ts';
-
-export interface DamageServiceOptions {
-  readonly clusterId: string;
-  readonly pid: number;
-  readonly replica: Pick<
-    Replica,
-    'isMember' | 'configuration' | 'hasFailed' | 'appliedIdx' | 'snapshots'
-  >;
-  /** Reads linearizably, and rejects without a quorum. */
-  readonly readRoster: () => Promise<Roster>;
-  /** Resolves to an invitation. Requests with the same `purpose` share one. */
-  readonly invite: (purpose: string, replaces: number) => Promise<string>;
-  readonly isConnected: (pid: number) => boolean;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
+import type { FoundingService } from './founding-service.ts';
+import type { NodeAccess } from './node-access.ts';
 
 /** A damaged node asks again after each round, which two timeouts of 5 s bound. */
 const ASKER_KEPT_MS = 15_000;
 
 export class DamageService implements Handler<'damage'> {
-  readonly #options: DamageServiceOptions;
+  readonly #node: NodeContext;
+  readonly #access: NodeAccess;
+  readonly #founding: FoundingService;
   readonly #askedAtMs = new Map<number, number>();
   /** By the id of a damaged member: whether the snapshot for its successor is finished. */
   readonly #hasSnapshot = new Map<number, boolean>();
 
-  constructor(options: DamageServiceOptions) {
-    this.#options = options;
+  constructor(node: NodeContext, access: NodeAccess, founding: FoundingService) {
+    this.#node = node;
+    this.#access = access;
+    this.#founding = founding;
   }
 
   /** The members that wait to replace themselves, in ascending order. */
   get damagedPeers(): readonly number[] {
-    const { replica, clock, isConnected } = this.#options;
+    const { replica, links } = this.#node;
     return (replica.configuration?.members ?? []).filter((pid) => {
       const askedAtMs = this.#askedAtMs.get(pid) ?? -Infinity;
-      return clock.nowMs() - askedAtMs < ASKER_KEPT_MS && !isConnected(pid);
+      return nodeClock.nowMs() - askedAtMs < ASKER_KEPT_MS && !links.isUp(pid);
     });
   }
 
   async handle(damaged: DamagedNode): Promise<DamageAnswer> {
-    const { clusterId, pid, replica, readRoster, invite, isConnected, logger } = this.#options;
+    const { clusterId, pid, replica, links, logger } = this.#node;
     const members = () => (replica.isMember ? (replica.configuration?.members ?? []) : []);
     const isOwn = damaged.clusterId === clusterId;
     if (isOwn && damaged.pid !== pid && members().includes(damaged.pid))
       this.#noteAsker(damaged.pid);
     // A withdrawn replica never answers a read.
     if (replica.hasFailed) return { kind: 'wait', text: 'its data is damaged' };
-    const roster = isOwn ? await readRoster().catch(messageOf) : 'not read';
-    const isReachable = damaged.pid === pid || isConnected(damaged.pid);
+    const roster = isOwn ? await this.#access.readState().catch(messageOf) : 'not read';
+    const isReachable = damaged.pid === pid || links.isUp(damaged.pid);
     const answer = answerToDamaged(damaged, { clusterId, members: members(), roster, isReachable });
     if (answer.kind !== 'invite') return answer;
     if (!this.#prepareSnapshot(damaged.pid)) return { kind: 'wait', text: 'it writes a snapshot' };
     try {
-      const text = await invite(`${damaged.address} damaged ${damaged.pid}`, damaged.pid);
+      const text = await this.#founding.invite(
+        `${damaged.address} damaged ${damaged.pid}`,
+        damaged.pid,
+      );
       logger.warn('damaged-node-invited', { address: damaged.address, replaces: damaged.pid });
       return { kind: 'invited', text };
     } catch (error) {
@@ -68,7 +60,7 @@ export class DamageService implements Handler<'damage'> {
   }
 
   #noteAsker(pid: number): void {
-    const nowMs = this.#options.clock.nowMs();
+    const nowMs = nodeClock.nowMs();
     // The log has grown since the snapshot for an earlier attempt.
     if (nowMs - (this.#askedAtMs.get(pid) ?? nowMs) > ASKER_KEPT_MS) this.#hasSnapshot.delete(pid);
     this.#askedAtMs.set(pid, nowMs);
@@ -80,7 +72,7 @@ export class DamageService implements Handler<'damage'> {
    * read withdraws this node, and the cluster loses its quorum (D50).
    */
   #prepareSnapshot(pid: number): boolean {
-    const { snapshots, appliedIdx } = this.#options.replica;
+    const { snapshots, appliedIdx } = this.#node.replica;
     if (snapshots === undefined) return true;
     if (!this.#hasSnapshot.has(pid)) {
       this.#hasSnapshot.set(pid, false);

@@ -8,8 +8,6 @@ import { existsSync } from 'node:fs';
 
 import { readAuthority } from '../certificates/index.ts';
 import { encodeAddressesFile, readAddressesFile } from '../../../core/config/addresses-file.ts';
-import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
-import type { NodeConfig } from '../../../core/config/node-config.ts';
 import { formatEndpoint, readTcpEndpoint, type TcpEndpoint } from '../../../core/base/endpoint.ts';
 import type { Caller, Identity } from '../../../core/base/identity.ts';
 import { isRemoved, NO_ACCESS, type AccessState } from '../../../core/store/kv/model/access.ts';
@@ -21,13 +19,10 @@ import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { nodeRandom } from '../../../core/base/platform/node/node-random.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
-import type { Logger } from '../../../core/base/platform/ports/index.ts';
-import type { StateMachine } from '../../../core/node/replica/ports/state-machine.ts';
-import type { Replica } from '../../../core/node/replica/replica.ts';
 import type { Refusal } from '../../../core/node/replica/requests/request.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import type { GateDecision } from '../../../core/transport/access-gate.ts';
 import { LogThrottle } from '../../../core/transport/log-throttle.ts';
-import type { PeerLinks } from '../../../core/transport/peer-links.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -43,12 +38,6 @@ import { RosterKeeper } from './roster-keeper.ts';
 import { admitInOrder, type AdmissionPolicy } from './roster-plan.ts';
 
 export interface NodeAccessOptions {
-  readonly layout: ClusterLayout;
-  readonly clusterId: string;
-  readonly config: NodeConfig;
-  readonly replica: Replica;
-  readonly stateMachine: StateMachine;
-  readonly links: Pick<PeerLinks, 'send' | 'versionOf' | 'rejectFrame' | 'addressChanged'>;
   /** Decides when invited nodes enter, and which members they replace. Default: `admitInOrder`. */
   readonly admission?: AdmissionPolicy | undefined;
   /** The check of the authority behind a caller's certificate. */
@@ -57,14 +46,13 @@ export interface NodeAccessOptions {
   readonly lacksKey: () => boolean;
   /** Called when `gate` may decide differently about a caller that is connected. */
   readonly onChange: () => void;
-  readonly logger: Logger;
 }
 
 export class NodeAccess {
   readonly invitations: Invitations;
   readonly #requests: OwnRequests;
+  readonly #node: NodeContext;
   readonly #options: NodeAccessOptions;
-  readonly #pid: number;
   readonly #book: AddressBook;
   readonly #writer: CacheWriter;
   readonly #keeper: RosterKeeper;
@@ -72,8 +60,8 @@ export class NodeAccess {
   #usesNetwork: boolean;
   #polledAtMs = -Infinity;
 
-  constructor(options: NodeAccessOptions) {
-    const { layout, clusterId, config, replica, stateMachine, links, logger } = options;
+  constructor(node: NodeContext, options: NodeAccessOptions) {
+    const { layout, clusterId, config, replica, stateMachine, links, logger } = node;
     const { pid, electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout } =
       config.omniPaxos;
     const { tickMs, network } = config;
@@ -90,7 +78,7 @@ export class NodeAccess {
     );
     const requests = new OwnRequests(replica, nodeRandom);
     this.#options = options;
-    this.#pid = pid;
+    this.#node = node;
     this.#requests = requests;
     this.#book = book;
     this.#usesNetwork = address !== undefined;
@@ -138,7 +126,7 @@ export class NodeAccess {
 
   /** Whether the cluster decides an entry now. */
   probe(): Promise<boolean> {
-    return this.#requests.probe(this.#options.replica.configuration?.members ?? []);
+    return this.#requests.probe(this.#node.replica.configuration?.members ?? []);
   }
 
   /** Resolves when `addresses.json` is no longer being written. */
@@ -151,7 +139,7 @@ export class NodeAccess {
    * address, and for every node if this one opens no port.
    */
   endpointOf(pid: number): TcpEndpoint | undefined {
-    const { config, layout } = this.#options;
+    const { config, layout } = this.#node;
     const address = config.network && this.#book.dialAddressOf(pid);
     if (address === undefined || existsSync(layout.nodeDataDirectory(pid))) return undefined;
     const endpoint = readTcpEndpoint(address);
@@ -174,7 +162,7 @@ export class NodeAccess {
   /** The other members that have an address in the log, which may differ from the dialled one. */
   loggedMembers(): readonly { readonly pid: number; readonly address: string }[] {
     return this.#book.roster.nodes.flatMap(({ pid, address, standing }) => {
-      return pid === this.#pid || address === undefined || standing !== 'member'
+      return pid === this.#node.pid || address === undefined || standing !== 'member'
         ? []
         : { pid, address };
     });
@@ -183,9 +171,9 @@ export class NodeAccess {
   /** Dials the peer at this address, until the peer or the log names another. */
   found(peer: number, address: string): void {
     if (this.#book.dialAddressOf(peer) === address) return;
-    this.#options.logger.info('peer-found', { peer, address });
+    this.#node.logger.info('peer-found', { peer, address });
     this.#book.found(peer, address);
-    this.#options.links.addressChanged(peer);
+    this.#node.links.addressChanged(peer);
   }
 
   /** A node with an unknown higher id is accepted, because this one may have missed its arrival. */
@@ -195,7 +183,7 @@ export class NodeAccess {
   }
 
   #gateByName(caller: Caller): GateDecision {
-    const { replica } = this.#options;
+    const { replica } = this.#node;
     if (caller.role === 'node') {
       const isMember = replica.configuration?.members.includes(caller.pid) === true;
       return !isMember && isRemoved(this.#book.roster, caller.pid) ? 'removed' : 'accept';
@@ -209,7 +197,7 @@ export class NodeAccess {
   }
 
   members(): AnswerTo<'members'> {
-    const { configuration, appliedIdx, leaderHint } = this.#options.replica;
+    const { configuration, appliedIdx, leaderHint } = this.#node.replica;
     const { members = [], lastPid = 0 } = configuration ?? {};
     const { roster } = this.#book;
     // Either the roster (the replicated list of nodes and addresses) or the configuration may be
@@ -232,7 +220,7 @@ export class NodeAccess {
   }
 
   checkNextMembers(members: readonly number[]): Refusal | undefined {
-    const { replica, stateMachine } = this.#options;
+    const { replica, stateMachine } = this.#node;
     const { isServing, decidedIdx } = replica.status();
     return checkReservedIds(members, {
       state: this.#state,
@@ -250,19 +238,19 @@ export class NodeAccess {
   receiveAnnouncement(from: number, body: Uint8Array): void {
     const decoded = decodeAnnouncement(body);
     if (!decoded.ok) {
-      this.#options.links.rejectFrame(from, decoded.error.reason);
+      this.#node.links.rejectFrame(from, decoded.error.reason);
       return;
     }
     this.#usesNetwork = true;
     const hasMoved = this.#book.dialAddressOf(from) !== decoded.value.address;
     this.#keeper.receive(from, decoded.value);
-    if (hasMoved) this.#options.links.addressChanged(from);
+    if (hasMoved) this.#node.links.addressChanged(from);
     this.#schedulePoll();
   }
 
   /** Called at the end of each turn, in which the replica handles one batch of input. */
   onTurnEnd(): void {
-    const { stateMachine, replica, onChange } = this.#options;
+    const { stateMachine, replica } = this.#node;
     const { access, appliedIdx, isLoading } = stateMachine;
     if (access !== this.#state && !isLoading && appliedIdx === replica.appliedIdx) {
       this.#state = access;
@@ -270,7 +258,7 @@ export class NodeAccess {
       this.#usesNetwork ||= access.lastPid > 0 || access.invitations.length > 0;
       this.#book.update(access, appliedIdx);
       this.#polledAtMs = -Infinity;
-      onChange();
+      this.#options.onChange();
     }
     if (this.#usesNetwork) this.#schedulePoll();
   }

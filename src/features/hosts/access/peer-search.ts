@@ -6,38 +6,32 @@
  */
 
 import { bytesOfHex } from '../../../core/base/bytes.ts';
-import { formatEndpoint, parseTcpEndpoint, type TcpEndpoint } from '../../../core/base/endpoint.ts';
+import { formatEndpoint, parseTcpEndpoint } from '../../../core/base/endpoint.ts';
 import type { Credentials } from '../../../core/transport/credentials.ts';
-import type { Scheduler, Timer } from '../../../core/base/platform/ports/index.ts';
+import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
+import type { Timer } from '../../../core/base/platform/ports/index.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import { ClientConnection } from '../../../core/transport/client-connection.ts';
-import type { PeerLinks } from '../../../core/transport/peer-links.ts';
+import type { NodeAccess } from './node-access.ts';
 
 const SEARCH_EVERY_MS = 1_000;
 
-export interface PeerSearchOptions {
-  readonly clusterId: string;
-  /** The addresses that the operator gave. */
-  readonly seeds: readonly TcpEndpoint[];
-  readonly links: Pick<PeerLinks, 'missingPeers' | 'failedDial'>;
-  /** This node's own address, and those at which it dials its peers anyway. */
-  readonly knownAddresses: () => readonly string[];
-  readonly credentials: () => Credentials | undefined;
-  readonly onFound: (pid: number, address: string) => void;
-  readonly scheduler: Scheduler;
-}
-
 export class PeerSearch {
-  readonly #options: PeerSearchOptions;
+  readonly #node: NodeContext;
+  readonly #access: NodeAccess;
+  readonly #credentials: () => Credentials | undefined;
   /** The connections that are being opened, by address. */
   readonly #probes = new Map<string, ClientConnection>();
   #timer: Timer | undefined;
 
-  constructor(options: PeerSearchOptions) {
-    this.#options = options;
+  constructor(node: NodeContext, access: NodeAccess, credentials: () => Credentials | undefined) {
+    this.#node = node;
+    this.#access = access;
+    this.#credentials = credentials;
   }
 
   start(): void {
-    this.#timer = this.#options.scheduler.after(SEARCH_EVERY_MS, () => {
+    this.#timer = nodeScheduler.after(SEARCH_EVERY_MS, () => {
       for (const address of this.#candidates()) this.#probe(address);
       this.start();
     });
@@ -49,10 +43,10 @@ export class PeerSearch {
   }
 
   #candidates(): readonly string[] {
-    const { seeds, links, knownAddresses } = this.#options;
+    const { seeds, links } = this.#node;
     const missing = links.missingPeers();
     if (missing.length === 0) return [];
-    const known = knownAddresses();
+    const known = this.#access.knownAddresses();
     const unknown = seeds.map(formatEndpoint).filter((address) => !known.includes(address));
     // Hosts may also have exchanged their addresses.
     const taken = missing.flatMap((pid) => {
@@ -64,18 +58,18 @@ export class PeerSearch {
 
   #probe(address: string): void {
     if (this.#probes.has(address)) return;
-    const { clusterId, credentials, links, onFound, scheduler } = this.#options;
+    const { clusterId, links } = this.#node;
     const probe = new ClientConnection({
       endpoint: parseTcpEndpoint(address),
       clusterId: bytesOfHex(clusterId),
-      credentials: credentials(),
+      credentials: this.#credentials(),
       pid: 0,
-      scheduler,
+      scheduler: nodeScheduler,
       handlers: {
         opened: ({ pid = 0 }) => {
           probe.close();
           this.#probes.delete(address);
-          if (links.missingPeers().includes(pid)) onFound(pid, address);
+          if (links.missingPeers().includes(pid)) this.#access.found(pid, address);
         },
         closed: () => void this.#probes.delete(address),
         replied: () => undefined,

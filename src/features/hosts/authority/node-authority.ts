@@ -18,15 +18,12 @@ import {
   readAuthority,
   readNodeCredentials,
 } from '../certificates/index.ts';
-import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { machine } from '../../../core/base/platform/machine.ts';
-import type { AuditLog } from '../../../core/base/platform/audit-log.ts';
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { nodeRandom } from '../../../core/base/platform/node/node-random.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
-import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { offerByCertificate, PORT_SERVICES } from '../port-services/index.ts';
 import type { GateDecision } from '../../../core/transport/access-gate.ts';
 import { LogThrottle } from '../../../core/transport/log-throttle.ts';
@@ -46,8 +43,7 @@ import {
   type GatewayReport,
 } from '../../../core/store/wire/node-status.ts';
 import type { AnswerTo } from '../../../core/store/wire/requests.ts';
-import type { StateMachine } from '../../../core/node/replica/ports/state-machine.ts';
-import type { Replica } from '../../../core/node/replica/replica.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import { OwnRequests } from '../access/own-requests.ts';
 import { AuthorityKeeper } from './authority-keeper.ts';
 import { IssuerGate, type Sighting } from './issuer-gate.ts';
@@ -67,11 +63,6 @@ interface AuthorityNetwork {
 }
 
 export interface NodeAuthorityOptions {
-  readonly layout: ClusterLayout;
-  readonly clusterId: string;
-  readonly pid: number;
-  readonly replica: Replica;
-  readonly stateMachine: StateMachine;
   /** Undefined if the node opens no port. */
   readonly network: () => AuthorityNetwork | undefined;
   /** The address of a node on another host. */
@@ -81,8 +72,6 @@ export interface NodeAuthorityOptions {
   readonly beforeReissue: () => void;
   /** Called when the files may have changed. `hasLostTrust` says that an authority was dropped. */
   readonly onFilesChanged: (hasLostTrust: boolean) => void;
-  readonly audit: AuditLog;
-  readonly logger: Logger;
 }
 
 const LOCK_POLL_MS = 10;
@@ -91,6 +80,7 @@ export class NodeAuthority {
   /** What the node's port offers to other nodes and to clients. */
   readonly services: readonly CallService[];
   readonly keeper: AuthorityKeeper;
+  readonly #node: NodeContext;
   readonly #options: NodeAuthorityOptions;
   readonly #directory: AuthorityDirectory;
   readonly #requests: OwnRequests;
@@ -99,13 +89,14 @@ export class NodeAuthority {
   readonly #sighted = new Set<number>();
   #rotating: Promise<void> | undefined;
 
-  constructor(options: NodeAuthorityOptions) {
-    const { layout, clusterId, pid, replica, stateMachine, logger } = options;
+  constructor(node: NodeContext, options: NodeAuthorityOptions) {
+    const { layout, clusterId, pid, replica, stateMachine, logger } = node;
     const fileSystem = nodeFileSystem;
     const names = { keyIdOf, isOwnAuthority };
     const directory = new AuthorityDirectory({ layout, clusterId, fileSystem, ...names });
     const requests = new OwnRequests(replica, nodeRandom);
     const state = () => stateMachine.access;
+    this.#node = node;
     this.#options = options;
     this.#directory = directory;
     this.#requests = requests;
@@ -138,7 +129,7 @@ export class NodeAuthority {
       stateMachine,
       onSighting: (sighting) => this.#report(sighting),
     });
-    const { audit } = options;
+    const { audit } = node.host;
     const warnings = new LogThrottle(logger, nodeClock);
     const configuration = () => replica.configuration;
     this.services = [
@@ -167,7 +158,7 @@ export class NodeAuthority {
 
   /** What a client needs to know in order to renew by itself. `serial` is that of its credential. */
   renewalStatus(serial: number | undefined): AnswerTo<'renewalStatus'> {
-    const { phase, rotation } = this.#options.stateMachine.access.authority ?? {};
+    const { phase, rotation } = this.#node.stateMachine.access.authority ?? {};
     const isOpen = rotation !== undefined && serial !== undefined;
     return {
       kind: 'renewalStatus',
@@ -177,7 +168,7 @@ export class NodeAuthority {
   }
 
   status(): AuthorityStatus | undefined {
-    const { access } = this.#options.stateMachine;
+    const { access } = this.#node.stateMachine;
     const { keyHolders, rotation, inheritedId } = access.authority ?? NEVER_ROTATED;
     const { problem } = this.keeper;
     const formerKeyHolders = formerHolders(access, keyHolders);
@@ -194,7 +185,7 @@ export class NodeAuthority {
   }
 
   #buildSuccessorRenewals(): SuccessorRenewals {
-    const { layout, clusterId, stateMachine } = this.#options;
+    const { layout, clusterId, stateMachine } = this.#node;
     return new SuccessorRenewals({
       clusterId,
       applied: () =>
@@ -216,7 +207,7 @@ export class NodeAuthority {
   }
 
   async #rotate(phaseIdx: number): Promise<void> {
-    const { layout, clusterId, replica, stateMachine, logger } = this.#options;
+    const { layout, clusterId, replica, stateMachine, logger } = this.#node;
     const requests = this.#requests;
     const { lastPid, authority } = await requests.readAuthority();
     if ((authority?.phase?.idx ?? 0) !== phaseIdx) return;

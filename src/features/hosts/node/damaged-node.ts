@@ -1,30 +1,23 @@
 /** What a running node does about damage to its files that it cannot repair (D50, M32). */
 
 import { bytesOfHex } from '../../../core/base/bytes.ts';
-import type { Endpoint } from '../../../core/base/endpoint.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
 import type { Credentials } from '../../../core/transport/credentials.ts';
-import type { LiveNode } from '../../../core/base/live-node.ts';
-import type { Scheduler, Timer } from '../../../core/base/platform/ports/index.ts';
+import type { LiveNode, Replacer } from '../../../core/base/live-node.ts';
+import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
+import type { Timer } from '../../../core/base/platform/ports/index.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import { ClientConnection } from '../../../core/transport/client-connection.ts';
 import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
 import type { NodeAccess } from '../access/node-access.ts';
-import type { NodeHost } from '../../../core/node/server/node-host.ts';
 
 const ASK_EVERY_MS = 1_000;
 const ASK_MS = 10_000;
 
-export interface DamagedNodeOptions {
-  readonly clusterId: string;
-  readonly pid: number;
-  readonly host: Pick<NodeHost, 'replica' | 'links' | 'dataFiles' | 'withdraw'>;
-  readonly access: Pick<NodeAccess, 'probe' | 'loggedMembers'>;
-  readonly endpointOf: (peer: number) => Endpoint | undefined;
-  readonly credentials: () => Credentials | undefined;
-  readonly scheduler: Scheduler;
-}
-
 export class DamagedNode implements LiveNode {
-  readonly #options: DamagedNodeOptions;
+  readonly #node: NodeContext;
+  readonly #access: NodeAccess;
+  readonly #credentials: () => Credentials | undefined;
   /** The members whose last status showed files that they cannot repair either. */
   readonly #damagedPeers = new Set<number>();
   /** Ends the request for a member's status that is in flight. */
@@ -32,20 +25,22 @@ export class DamagedNode implements LiveNode {
   #timer: Timer | undefined;
   #whyWaiting: string | undefined;
 
-  constructor(options: DamagedNodeOptions) {
-    this.#options = options;
+  constructor(node: NodeContext, access: NodeAccess, credentials: () => Credentials | undefined) {
+    this.#node = node;
+    this.#access = access;
+    this.#credentials = credentials;
   }
 
   get damage(): string | undefined {
-    return this.#options.host.dataFiles.damage;
+    return this.#node.host.dataFiles.damage;
   }
 
   get isWithdrawn(): boolean {
-    return this.#options.host.replica.hasFailed;
+    return this.#node.host.replica.hasFailed;
   }
 
   get memberAddresses(): readonly string[] {
-    const logged = this.#options.access.loggedMembers();
+    const logged = this.#access.loggedMembers();
     return logged.filter(({ pid }) => this.#peers.includes(pid)).map(({ address }) => address);
   }
 
@@ -56,7 +51,7 @@ export class DamagedNode implements LiveNode {
   get whyNotReady(): string | undefined {
     const { damage } = this;
     if (damage === undefined) return undefined;
-    const { links } = this.#options.host;
+    const { links } = this.#node.host;
     const isIntact = (pid: number): boolean => links.isUp(pid) && !this.#damagedPeers.has(pid);
     if (!this.isWithdrawn && !this.#peers.some(isIntact)) return undefined;
     const waiting = this.#whyWaiting && `, and it waits to replace itself: ${this.#whyWaiting}`;
@@ -64,11 +59,20 @@ export class DamagedNode implements LiveNode {
   }
 
   start(): void {
-    this.#timer = this.#options.scheduler.after(ASK_EVERY_MS, () => {
+    this.#timer = nodeScheduler.after(ASK_EVERY_MS, () => {
       if (this.damage === undefined) this.#damagedPeers.clear();
       else for (const pid of this.#peers) this.#askForStatus(pid);
       this.start();
     });
+  }
+
+  /** The new program, or the supervisor's next start, finds the mark and joins with a new id (M32). */
+  async endWhenReplaced(replacer: Replacer): Promise<void> {
+    const { process } = this.#node;
+    const { kind, message } = await replacer(this);
+    if (process.isStopping) return;
+    if (kind === 'removed') process.fail(new OmnikvError('OMNIKV_NODE_REMOVED', message));
+    process.restartOrExit(message);
   }
 
   stop(): void {
@@ -81,7 +85,7 @@ export class DamagedNode implements LiveNode {
   }
 
   async withdrawIfSpare(): Promise<boolean> {
-    const { host, access } = this.#options;
+    const { host } = this.#node;
     if (this.isWithdrawn) return true;
     const { readQuorumSize = 1, writeQuorumSize = 1 } = host.replica.configuration ?? {};
     // The others could not elect a leader without this node.
@@ -90,38 +94,37 @@ export class DamagedNode implements LiveNode {
     const hasLed = leads();
     // The log is suspended, so this node has no vote on the entry. If it leads, the entry also shows
     // that its disk has stalled, after which the others elect a successor if they can (E11).
-    const isDecided = await access.probe();
+    const isDecided = await this.#access.probe();
     return isDecided && !hasLed && !leads() && this.withdraw();
   }
 
   /** Withdraws a damaged node, whose memory a backup can then still read. Returns whether it has. */
   withdraw(): boolean {
     const { damage } = this;
-    return damage !== undefined && this.#options.host.withdraw(damage);
+    return damage !== undefined && this.#node.host.withdraw(damage);
   }
 
   get #peers(): readonly number[] {
-    const { host, pid } = this.#options;
+    const { host, pid } = this.#node;
     return (host.replica.configuration?.members ?? []).filter((member) => member !== pid);
   }
 
   /** No message between peers tells of damage, so the node asks as a client does. */
   #askForStatus(pid: number): void {
-    const { clusterId, host, endpointOf, credentials, scheduler } = this.#options;
-    const endpoint = endpointOf(pid);
-    if (endpoint === undefined || !host.links.isUp(pid) || this.#requests.has(pid)) return;
+    const { clusterId, host, endpointOf } = this.#node;
+    if (!host.links.isUp(pid) || this.#requests.has(pid)) return;
     const end = (): void => {
       timer.cancel();
       connection.close();
       this.#requests.delete(pid);
     };
-    const timer = scheduler.after(ASK_MS, end);
+    const timer = nodeScheduler.after(ASK_MS, end);
     const connection: ClientConnection = new ClientConnection({
-      endpoint,
+      endpoint: endpointOf(pid),
       clusterId: bytesOfHex(clusterId),
-      credentials: credentials(),
+      credentials: this.#credentials(),
       pid,
-      scheduler,
+      scheduler: nodeScheduler,
       handlers: {
         opened: () => void connection.send({ id: 1, deadlineMs: ASK_MS, body: { kind: 'status' } }),
         replied: ({ body }) => {

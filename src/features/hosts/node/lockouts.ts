@@ -3,6 +3,8 @@
 import { describeIdentity, type Caller, type Identity } from '../../../core/base/identity.ts';
 import type { Clock } from '../../../core/base/platform/ports/index.ts';
 import type { GateDecision } from '../../../core/transport/access-gate.ts';
+import type { KvStateMachine } from '../../../core/store/kv/index.ts';
+import { predecessorsOf } from '../../../core/store/kv/predecessors.ts';
 import type { Lockout } from '../../../core/store/wire/node-conditions.ts';
 
 /** A single command with a wrong certificate gives up sooner, and causes no warning. */
@@ -107,4 +109,20 @@ export class Lockouts {
     for (const [key, { lastMs }] of this.#callers)
       if (this.#clock.nowMs() - lastMs >= KEPT_MS) this.#callers.delete(key);
   }
+}
+
+/**
+ * Finds out whether a caller with another cluster's certificate can follow a restore into this one.
+ * Its claim is not verified, so it may select only the advice.
+ */
+export function causeOfLockout(
+  claimed: Identity | undefined,
+  state: Pick<KvStateMachine, 'access' | 'store' | 'isLoading'>,
+): Lockout['cause'] {
+  if (claimed === undefined || claimed.role === 'node' || state.isLoading) return 'invalid';
+  const isKept =
+    state.access.grants.some(
+      ({ serial, name }) => serial === claimed.serial && name === claimed.name,
+    ) && predecessorsOf(state.store.redis).some(({ clusterId }) => clusterId === claimed.clusterId);
+  return isKept ? 'restored' : 'invalid';
 }

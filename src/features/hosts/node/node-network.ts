@@ -10,7 +10,6 @@ import {
   ensureNodeCredentials,
   readNodeCredentials,
 } from '../certificates/index.ts';
-import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { NetworkConfig } from '../../../core/config/network-config.ts';
 import { formatEndpoint, parseTcpEndpoint } from '../../../core/base/endpoint.ts';
 import { reasonOf } from '../../../core/base/errors.ts';
@@ -18,10 +17,12 @@ import type { Credentials } from '../../../core/transport/credentials.ts';
 import type { Identity } from '../../../core/base/identity.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
 import { CREDENTIALS_CHECK_MS, SUCCESSOR_CALL_TIMEOUT_MS } from '../../../core/base/limits.ts';
+import { machine } from '../../../core/base/platform/machine.ts';
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
-import type { Logger, Timer } from '../../../core/base/platform/ports/index.ts';
-import type { SocketServer } from '../../../core/transport/socket-server.ts';
+import type { Timer } from '../../../core/base/platform/ports/index.ts';
+import type { NodeContext } from '../../../core/node/server/node-feature.ts';
+import { tlsHandshakeLimit } from '../../../core/transport/connection-limits.ts';
 import type { ForwarderOptions } from '../port/forwarder.ts';
 import {
   callNode,
@@ -35,29 +36,24 @@ import type { CertificateProblem } from '../tls/tls-context.ts';
 import { TlsListener, type TlsListenerCounters } from '../port/tls-listener.ts';
 
 export interface NodeNetworkOptions {
-  readonly layout: ClusterLayout;
-  readonly clusterId: string;
-  readonly pid: number;
   readonly config: NetworkConfig;
   readonly pskServices: readonly PskService[];
-  /** The most connections that may be open without a valid certificate. */
-  readonly handshakeLimit: number;
-  readonly socketServer: Pick<SocketServer, 'acceptAuthenticated'>;
   readonly routeTo: ForwarderOptions['routeTo'];
-  readonly callServices: readonly CallService[];
+  readonly callServices: () => readonly CallService[];
   readonly onLockedOut: (caller: string, problem: CertificateProblem) => void;
   readonly onAccepted: (identity: Identity) => void;
-  readonly logger: Logger;
 }
 
 export class NodeNetwork {
+  readonly #node: NodeContext;
   readonly #options: NodeNetworkOptions;
   #credentials: Credentials | undefined;
   #listener: TlsListener | undefined;
   #timer: Timer | undefined;
   readonly #problem = new LastReason();
 
-  constructor(options: NodeNetworkOptions) {
+  constructor(node: NodeContext, options: NodeNetworkOptions) {
+    this.#node = node;
     this.#options = options;
   }
 
@@ -75,8 +71,12 @@ export class NodeNetwork {
    * Reads the node's credentials, and first creates them if they are missing. An authority is created
    * only if all members are in this directory, because otherwise the cluster already has one.
    */
-  async loadCredentials(members: readonly number[]): Promise<void> {
-    const { layout, clusterId, pid } = this.#options;
+  async loadCredentials(): Promise<void> {
+    const { layout, clusterId, pid, config, replica } = this.#node;
+    const members = [
+      ...(replica.configuration?.members ?? []),
+      ...(replica.isMember ? [] : config.omniPaxos.peers),
+    ];
     if (!existsSync(layout.nodeCredentialsFile(pid))) {
       const isLocal = members.every((member) => existsSync(layout.nodeDataDirectory(member)));
       if (isLocal) await ensureAuthority(layout, clusterId);
@@ -87,21 +87,22 @@ export class NodeNetwork {
 
   /** If the address is missing, this resolves anyway, and the port opens once the address exists. */
   async listen(): Promise<void> {
-    const { config, pskServices, handshakeLimit, socketServer, logger } = this.#options;
+    const { host, logger } = this.#node;
+    const { config, pskServices } = this.#options;
     const listener = new TlsListener({
       endpoint: config.listen,
       node: {
         credentials: this.#credentials!,
         onAuthenticated: (socket, identity) => {
           this.#options.onAccepted(identity);
-          socketServer.acceptAuthenticated(socket, identity);
+          host.socketServer.acceptAuthenticated(socket, identity);
         },
         routeTo: this.#options.routeTo,
-        callServices: this.#options.callServices,
+        callServices: this.#options.callServices(),
         onLockedOut: this.#options.onLockedOut,
       },
       pskServices,
-      handshakeLimit,
+      handshakeLimit: tlsHandshakeLimit(machine.openFileLimit()),
       clock: nodeClock,
       scheduler: nodeScheduler,
       logger,
@@ -116,7 +117,7 @@ export class NodeNetwork {
 
   /** Reads the files again. If they are unusable, the node keeps its credentials, and this returns why. */
   reload(): string | undefined {
-    const { layout, clusterId, pid, logger } = this.#options;
+    const { layout, clusterId, pid, logger } = this.#node;
     if (this.#listener === undefined) return undefined;
     try {
       const credentials = readNodeCredentials(layout, clusterId, pid);

@@ -15,7 +15,7 @@ import type { Connector } from '../../../core/client/dispatch/connector.ts';
 import type { CallOptions } from '../../../core/client/options.ts';
 import { OmniPaxosConfig } from '../../../core/log/config/omnipaxos-config.ts';
 import { formatEndpoint, type Endpoint } from '../../../core/base/endpoint.ts';
-import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
+import { OmnikvError, reasonOf, type ErrorId } from '../../../core/base/errors.ts';
 import { KvStateMachine } from '../../../core/store/kv/index.ts';
 import type { LogTime } from '../../../core/store/kv/application.ts';
 import {
@@ -28,7 +28,10 @@ import type { MachineApplication } from '../state/application/machine-applicatio
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
 import type { Replica } from '../../../core/node/replica/replica.ts';
-import type { ClientServiceOptions } from '../../../core/node/server/client-service.ts';
+import type {
+  ClientServiceOptions,
+  RequestHandlers,
+} from '../../../core/node/server/client-service.ts';
 import { RequestMeter } from '../../../core/node/server/request-meter.ts';
 import { NodeHost } from '../../../core/node/server/node-host.ts';
 import { SnapshotDownload } from '../../../core/node/server/snapshot-download.ts';
@@ -62,6 +65,16 @@ export interface EmbeddedNodeParts {
 }
 
 const LOG_TIME = { kind: 'logTime' } as const;
+
+const rejects = (code: ErrorId, message: string) => () =>
+  ({ kind: 'refused', code, message, leader: 0 }) as const;
+const NO_ROTATION = 'the authority of an embedded cluster cannot be rotated';
+const STORE_REQUESTS: RequestHandlers = {
+  invite: rejects('OMNIKV_WRONG_MACHINE', 'only the key-value store has invitations'),
+  rotateAuthority: rejects('OMNIKV_USAGE', NO_ROTATION),
+  renewalStatus: rejects('OMNIKV_USAGE', NO_ROTATION),
+  agreeToRescue: rejects('OMNIKV_USAGE', 'an embedded node takes no part in a rescue'),
+};
 
 export class EmbeddedNode {
   readonly id: number;
@@ -354,14 +367,10 @@ export class EmbeddedNode {
         }));
         return { kind: 'members', idx, leader, members };
       },
-      invite: () =>
-        Promise.reject(
-          new OmnikvError('OMNIKV_WRONG_MACHINE', 'only the key-value store has invitations'),
-        ),
+      handlers: STORE_REQUESTS,
       metrics: () => Promise.resolve(''),
       describeEvents: () => '[]',
       newDownload: () => new SnapshotDownload(dataPathOf(this.parts.settings), nodeScheduler),
-      exceedsQuota: () => false,
       reloadFaults: () => undefined,
     };
   }

@@ -1,203 +1,159 @@
 /**
- * A node's metrics and readiness.
+ * The monitor's part of a node: the general metrics, readiness, symptoms and zones.
  *
- * Most values are read from the node's parts when they are requested. Only the histograms and a few
+ * Most values are read from the node when they are requested. Only the histograms and a few
  * counters are updated as the node works. No label contains a key, unless `queue_names` is set.
  */
 
-import type { KvStateMachine } from '../../../core/store/kv/index.ts';
+import { machine } from '../../../core/base/platform/machine.ts';
+import { nodeAsyncFiles } from '../../../core/base/platform/node/node-async-files.ts';
+import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
+import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
+import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
 import { residentBytes } from '../../../core/base/platform/node/resident-bytes.ts';
-import { evictedKeyCountOf, policiesOf } from '../../../core/store/kv/redis/eviction.ts';
-import {
-  ballotsEqual,
-  ZERO_BALLOT,
-  type Ballot,
-} from '../../../core/log/omnipaxos/model/ballot.ts';
-import type { Replica } from '../../../core/node/replica/replica.ts';
-import type { MemoryBudget } from '../../../core/node/replica/requests/headroom.ts';
-import type { PersistentStorage } from '../../../core/log/storage/index.ts';
-import type { HealthSource } from '../../hosts/port/health-server.ts';
-import type { PeerLinks } from '../../../core/transport/peer-links.ts';
-import type { TlsListenerCounters } from '../../hosts/port/tls-listener.ts';
-import type { SocketServer } from '../../../core/transport/socket-server.ts';
-import type { AuthorityStatus, Symptom } from '../../../core/store/wire/node-status.ts';
-import type { OtherClusters } from '../../backup/succession/other-clusters.ts';
-import type { ArchiverWatch } from '../../backup/node/archiver-watch.ts';
-import type { BackupWatch } from '../../backup/node/backup-watch.ts';
-import { Exposition, Histogram } from '../../../core/node/server/exposition.ts';
-import { writeGatewayMetrics } from '../../redis/node/gateway-health.ts';
-import type { GatewayWatch } from '../../redis/node/gateway-watch.ts';
-import type { Lockouts } from '../../hosts/node/lockouts.ts';
-import { roundTripMsTo } from './peer-watch.ts';
-import type { QuorumWatch } from '../../../core/node/server/quorum-watch.ts';
+import { ballotsEqual, ZERO_BALLOT } from '../../../core/log/omnipaxos/model/ballot.ts';
+import type { ProtocolEvent } from '../../../core/log/omnipaxos/omnipaxos.ts';
+import { Histogram, type Exposition } from '../../../core/node/server/exposition.ts';
+import type { NodeContext, NodePart } from '../../../core/node/server/node-feature.ts';
+import { roundTripMsTo } from '../../../core/node/server/status.ts';
+import { evictedKeyCountOf } from '../../../core/store/kv/redis/eviction.ts';
+import type { LinkStatus, NodeStatus, Symptom } from '../../../core/store/wire/node-status.ts';
+import type { HostsPart } from '../../hosts/node/hosts-part.ts';
+import { serveHealth } from '../../hosts/port/health-server.ts';
+import type { RedisPart } from '../../redis/node/redis-part.ts';
+import { DiskWatch } from './disk-watch.ts';
+import { watchFirstUse } from './first-use.ts';
 import { whyNotReady } from './readiness.ts';
-import type { ReportedGateways } from '../../redis/node/reported-gateways.ts';
-import type { RequestMeter } from '../../../core/node/server/request-meter.ts';
-import type { SymptomWatch } from './symptom-watch.ts';
-import type { ZoneWatch } from './zone-watch.ts';
 import { writeStateChecksum } from './state-checksum.ts';
-import { expectsGateway } from '../../../core/store/kv/expectations.ts';
-import type { ExpectationWriter } from '../../redis/node/expectation-writer.ts';
+import { SymptomWatch } from './symptom-watch.ts';
+import { notifyWhenReady } from './systemd.ts';
+import { ZoneWatch } from './zone-watch.ts';
 
-export interface MonitoredNode {
-  readonly pid: number;
-  readonly clusterId: string;
-  readonly version: string;
-  readonly tickMs: number;
-  readonly replica: Replica;
-  readonly stateMachine: KvStateMachine;
-  readonly storage: PersistentStorage<Uint8Array>;
-  readonly links: PeerLinks;
-  readonly socketServer: SocketServer;
-  /** Undefined if the node opens no port. */
-  readonly network:
-    | { readonly whyWaiting: string | undefined; counters(): TlsListenerCounters | undefined }
-    | undefined;
-  /** Undefined unless the node was started with `omnikv run --members`. */
-  readonly founding: { readonly whyWaiting: string | undefined } | undefined;
-  readonly damaged: { readonly whyNotReady: string | undefined };
-  /** The Unix time at which this node replaced a damaged one in its directory. */
-  readonly replacedAtMs?: number | undefined;
-  readonly gateway: GatewayWatch;
-  readonly reportedGateways: ReportedGateways;
-  readonly expectations: ExpectationWriter;
-  readonly queues: { refresh(): Promise<void>; writeMetrics(out: Exposition): void };
-  readonly authority: () => AuthorityStatus | undefined;
-  readonly lockouts: Lockouts;
-  readonly backups: BackupWatch;
-  readonly archiver: ArchiverWatch;
-  readonly requests: RequestMeter;
-  readonly memoryBudget: () => MemoryBudget;
-  readonly syncDurations: Histogram;
-  readonly watch: SymptomWatch;
-  readonly zones: ZoneWatch;
-  readonly quorum: Pick<QuorumWatch, 'withoutQuorum'>;
-  /** Undefined if the node opens no port. */
-  readonly succession: Pick<OtherClusters, 'rivals'> | undefined;
-}
-
-export class NodeMonitor implements HealthSource {
-  readonly loopDelays = new Histogram();
-  readonly #node: MonitoredNode;
+export class MonitorPart implements NodePart {
+  readonly syncs: NodePart['syncs'];
+  readonly onRequest: NodePart['onRequest'];
+  readonly #node: NodeContext;
+  readonly #hosts: HostsPart;
+  readonly #redis: RedisPart;
+  readonly #watch: SymptomWatch;
+  readonly #zones: ZoneWatch;
+  readonly #loopDelays = new Histogram();
+  readonly #syncDurations = new Histogram();
   #leaderBallot = ZERO_BALLOT;
   #leaderChangeCount = 0;
 
-  constructor(node: MonitoredNode) {
+  constructor(node: NodeContext, hosts: HostsPart, redis: RedisPart) {
+    const { pid, layout, config, replica, links, runDirectory, logger } = node;
+    const disk = new DiskWatch();
     this.#node = node;
-    node.watch.peers.watchDials((peer) => node.links.failedDial(peer)?.isFrozen === true);
+    this.#hosts = hosts;
+    this.#redis = redis;
+    this.onRequest = watchFirstUse(layout.unusedFile);
+    this.syncs = {
+      syncBegan: (atMs, sizeBytes, isOnLoop) => disk.syncBegan(atMs, sizeBytes, isOnLoop),
+      syncEnded: (atMs) => disk.syncEnded(atMs),
+      onSync: (durationMs) => this.#syncDurations.record(durationMs),
+    };
+    this.#watch = new SymptomWatch({
+      disk,
+      replica,
+      clock: nodeClock,
+      cpuMs: () => {
+        const { user, system } = process.cpuUsage();
+        return (user + system) / 1_000;
+      },
+      cpuQuota: () => machine.cpuQuota(),
+      onStarved: (isStarved) => runDirectory.markStarved(isStarved),
+      logger,
+    });
+    this.#watch.peers.watchDials((peer) => links.failedDial(peer)?.isFrozen === true);
+    this.#zones = new ZoneWatch({
+      pid,
+      zone: config.zone,
+      path: layout.zonesFile(pid),
+      fileSystem: nodeFileSystem,
+      files: nodeAsyncFiles,
+      replica,
+      links,
+      logger,
+    });
   }
 
-  get archiver(): ArchiverWatch {
-    return this.#node.archiver;
+  async open(): Promise<void> {
+    const { args, config, metrics, logger } = this.#node;
+    const http = args.http ?? config.http;
+    const source = { metrics: () => metrics(true), whyNotReady: () => this.whyNotReady() };
+    if (http !== undefined) await serveHealth(http, source, logger);
+  }
+
+  onStarted(): void {
+    const { args, logger } = this.#node;
+    if (args.isSupervised) notifyWhenReady({ source: this, scheduler: nodeScheduler, logger });
+  }
+
+  get saved(): Promise<void> {
+    return this.#zones.saved;
+  }
+
+  onTick(lateMs: number, wasPaused: boolean): void {
+    this.#loopDelays.record(lateMs);
+    this.#watch.onTick(lateMs, wasPaused);
+    // A pause closes no connection, and would leave no other trace of an outage. The pauses of a
+    // throttled process would flood the log, which already says that the node is starved.
+    if (!wasPaused || this.#watch.find('starved') !== undefined) return;
+    this.#node.logger.info('resumed', { pausedForMs: Math.round(lateMs) });
+  }
+
+  onPeerUp(peer: number): void {
+    this.#zones.linkUp(peer);
+  }
+
+  onZoneNotice(from: number, body: Uint8Array): void {
+    this.#zones.receive(from, body);
   }
 
   /** Counts a new leader, unless it is the same node that goes on after a membership change. */
-  leaderKnown(ballot: Ballot): void {
+  onEvent(event: ProtocolEvent): void {
+    if (event.kind !== 'leaderKnown') return;
+    const { ballot } = event;
     const last = this.#leaderBallot;
     const goesOn = ballot.pid === last.pid && ballot.configurationId !== last.configurationId;
     if (!goesOn && !ballotsEqual(ballot, last)) this.#leaderChangeCount += 1;
     this.#leaderBallot = ballot;
   }
 
+  status(): Partial<NodeStatus> {
+    return { symptoms: this.#watch.symptoms };
+  }
+
+  linkStatus(peer: number): Partial<LinkStatus> {
+    return { ...this.#watch.peers.timesOf(peer), zone: this.#zones.zoneOf(peer) };
+  }
+
   whyNotReady(): string | undefined {
-    const { network, founding, replica, gateway, watch } = this.#node;
-    const damage = this.#node.damaged.whyNotReady;
+    const { replica } = this.#node;
+    const { damaged, network, remote } = this.#hosts;
+    const damage = damaged.whyNotReady;
     if (damage !== undefined) return damage;
     if (replica.hasFailed) return 'the node cannot read its log';
     return (
       network?.whyWaiting ??
-      founding?.whyWaiting ??
-      whyNotReady(replica, watch.symptoms) ??
-      gateway.whyNotReady()
+      remote.whyWaiting() ??
+      whyNotReady(replica, this.#watch.symptoms) ??
+      this.#redis.gateway.whyNotReady()
     );
   }
 
-  async metrics(showsOthers = true): Promise<string> {
-    if (showsOthers) await this.#node.queues.refresh();
-    const out = new Exposition();
+  writeMetrics(out: Exposition): void {
     this.#writeProcess(out);
     this.#writeConsensus(out);
     this.#writeLinks(out);
-    this.#node.zones.writeMetrics(out);
+    this.#zones.writeMetrics(out);
     this.#writeRequests(out);
     this.#writeStore(out);
     this.#writeMemory(out);
     this.#writeDisk(out);
     this.#writeSymptoms(out);
-    this.#node.backups.writeMetrics(out, this.#node.quorum.withoutQuorum !== undefined);
-    this.#node.archiver.writeMetrics(out);
-    this.#writeRivals(out);
-    this.#writeGateways(out, showsOthers);
-    this.#writeRisks(out);
-    if (showsOthers) this.#node.queues.writeMetrics(out);
-    return out.toString();
-  }
-
-  /** Only the leader exports the gateways that report to all nodes, so that a sum counts each once. */
-  #writeGateways(out: Exposition, showsOthers: boolean): void {
-    const { gateway, reportedGateways, lockouts, replica } = this.#node;
-    const own = gateway.status();
-    if (own?.report?.state === 'ready') this.#node.expectations.expectGateway();
-    const others = (
-      showsOthers && replica.status().role === 'leader' ? reportedGateways.list() : []
-    )
-      .filter(({ isStopped }) => !isStopped)
-      .map(({ id, report }) => ({ report, labels: { gateway: id } }));
-    writeGatewayMetrics(out, own === undefined ? others : [own, ...others]);
-    out.gauge(
-      'omnikv_redis_expected',
-      'Whether the cluster should have a Redis gateway.',
-      this.#isCurrent ? expectsGateway(this.#node.stateMachine) : undefined,
-    );
-    out.gauge(
-      'omnikv_locked_out_clients',
-      'Callers whose certificates this node keeps rejecting.',
-      lockouts.list().length,
-    );
-  }
-
-  /** A node that is cut off or loading may have missed the command that ends an alert. */
-  get #isCurrent(): boolean {
-    return !this.#node.replica.isLoading && this.#node.quorum.withoutQuorum === undefined;
-  }
-
-  #writeRisks(out: Exposition): void {
-    if (!this.#isCurrent) return;
-    const { replica, stateMachine } = this.#node;
-    // A database in which every key may be evicted is a cache, whose flush loses nothing.
-    const policies = policiesOf(stateMachine.store.redis);
-    out.gauge(
-      'omnikv_flush_timestamp_seconds',
-      'When the database was last flushed, unless that was undone or forgotten.',
-      [...replica.flushTimes]
-        .filter(([db]) => policies.get(db)?.startsWith('allkeys') !== true)
-        .map(([db, timeMs]) => [{ db }, timeMs / 1_000]),
-    );
-    const { formerKeyHolders = [], isInherited, rotation } = this.#node.authority() ?? {};
-    out.gauge(
-      'omnikv_former_host_has_key',
-      "Whether a host that has left the cluster had the authority's key.",
-      isInherited === true ||
-        formerKeyHolders.length + (rotation?.formerKeyHolders.length ?? 0) > 0,
-    );
-  }
-
-  #writeRivals(out: Exposition): void {
-    const { clusterId: cluster, succession } = this.#node;
-    const idsOf = (isSuccessor: boolean) =>
-      (succession?.rivals ?? []).flatMap(({ relation, clusterId }) =>
-        (relation === 'successor') === isSuccessor ? clusterId : [],
-      );
-    out.gauge(
-      'omnikv_successor_running',
-      'A restored cluster that was to replace this one, and runs while this one keeps serving.',
-      idsOf(true).map((successor) => [{ cluster, successor }, 1]),
-    );
-    out.gauge(
-      'omnikv_rival_running',
-      'A cluster that runs although this one has replaced it, a second successor of the same cluster, or a half that has abandoned this one.',
-      idsOf(false).map((rival) => [{ cluster, rival }, 1]),
-    );
   }
 
   #writeProcess(out: Exposition): void {
@@ -215,7 +171,7 @@ export class NodeMonitor implements HealthSource {
       'Internal checks that have failed, each of which has discarded a Redis command.',
       this.#node.replica.assertions.count,
     );
-    out.histogram('omnikv_event_loop_delay_seconds', 'How late the ticks ran.', this.loopDelays);
+    out.histogram('omnikv_event_loop_delay_seconds', 'How late the ticks ran.', this.#loopDelays);
   }
 
   #writeConsensus(out: Exposition): void {
@@ -256,7 +212,7 @@ export class NodeMonitor implements HealthSource {
   }
 
   #writeLinks(out: Exposition): void {
-    const { replica, links, tickMs } = this.#node;
+    const { replica, links } = this.#node;
     const { peers, acceptedIdx, election } = replica.status();
     out.gauge(
       'omnikv_link_up',
@@ -270,7 +226,7 @@ export class NodeMonitor implements HealthSource {
       'omnikv_link_rtt_seconds',
       'The round trip to the peer. Over a Unix socket it is rounded down to whole ticks.',
       peers.map((peer) => {
-        const rttMs = roundTripMsTo(peer, { links, tickMs });
+        const rttMs = roundTripMsTo(peer, this.#node);
         return [{ peer: peer.pid }, rttMs && rttMs / 1_000];
       }),
     );
@@ -285,8 +241,8 @@ export class NodeMonitor implements HealthSource {
   }
 
   #writeRequests(out: Exposition): void {
-    const { requests, socketServer, network } = this.#node;
-    const { reads, writes, rejections, unknownCount } = requests;
+    const { socketServer } = this.#node.host;
+    const { reads, writes, rejections, unknownCount } = this.#node.meter;
     out.counter('omnikv_requests_total', 'Reads and writes that clients sent to this node.', [
       [{ kind: 'read' }, reads.count],
       [{ kind: 'write' }, writes.count],
@@ -314,11 +270,6 @@ export class NodeMonitor implements HealthSource {
       [{ reason: 'malformed' }, counters.protocolErrors],
       [{ reason: 'slow' }, counters.slowClients],
     ]);
-    out.counter(
-      'omnikv_tls_handshakes_failed_total',
-      'Connections to the TCP port that ended without a valid certificate or key.',
-      Object.entries(network?.counters() ?? {}).map(([reason, count]) => [{ reason }, count]),
-    );
   }
 
   #writeStore(out: Exposition): void {
@@ -386,7 +337,8 @@ export class NodeMonitor implements HealthSource {
   }
 
   #writeSymptoms(out: Exposition): void {
-    const { watch, replica } = this.#node;
+    const { replica } = this.#node;
+    const watch = this.#watch;
     const has = (kind: Symptom['kind']): boolean => watch.find(kind) !== undefined;
     out.gauge('omnikv_is_disk_slow', 'Whether syncs are slow, but still end.', has('slowDisk'));
     out.gauge('omnikv_is_disk_stalled', 'Whether a sync has stalled.', has('stalledDisk'));
@@ -406,19 +358,14 @@ export class NodeMonitor implements HealthSource {
   }
 
   #writeDisk(out: Exposition): void {
-    const { storage, syncDurations } = this.#node;
+    const { storage } = this.#node;
     const space = storage.diskSpace;
-    out.histogram('omnikv_log_sync_duration_seconds', 'Time to sync the log.', syncDurations);
+    out.histogram('omnikv_log_sync_duration_seconds', 'Time to sync the log.', this.#syncDurations);
     out.gauge(
       'omnikv_is_damaged',
       'Whether the node has damaged data.',
       storage.repair.damagedPaths.length > 0 ||
         this.#node.replica.conditions.some(({ kind }) => kind === 'snapshotDamaged'),
-    );
-    out.gauge(
-      'omnikv_self_replacement_timestamp_seconds',
-      'When this node replaced a damaged one in its directory, or 0.',
-      (this.#node.replacedAtMs ?? 0) / 1_000,
     );
     out.gauge('omnikv_disk_free_bytes', 'Free space on the data disk.', space?.freeBytes);
     out.gauge(

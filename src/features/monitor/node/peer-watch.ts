@@ -1,6 +1,5 @@
 /** Times how long each peer has been silent: the only evidence about a node whose event loop is blocked. */
 
-import type { PeerLinks } from '../../../core/transport/peer-links.ts';
 import type { OmniPaxosStatus } from '../../../core/log/omnipaxos/omnipaxos.ts';
 import type { LinkStatus } from '../../../core/store/wire/node-status.ts';
 
@@ -56,12 +55,4 @@ export class PeerWatch {
 
 function reported(ms = 0): number | undefined {
   return ms < MIN_REPORTED_MS ? undefined : Math.round(ms);
-}
-
-/** A Unix socket has no probes, so its round trip is that of the heartbeats, in whole ticks. */
-export function roundTripMsTo(
-  { pid, roundTripTicks }: { readonly pid: number; readonly roundTripTicks?: number | undefined },
-  { links, tickMs }: { readonly links: Pick<PeerLinks, 'rttMs'>; readonly tickMs: number },
-): number | undefined {
-  return links.rttMs(pid) ?? (roundTripTicks && roundTripTicks * tickMs);
 }

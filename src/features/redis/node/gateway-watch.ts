@@ -13,26 +13,17 @@ import { MAX_REPORT_AGE_MS, whyGatewayNotReady } from './gateway-health.ts';
 
 export class GatewayWatch {
   /** Whether a gateway was configured when the node started, or is supervised by it. */
-  isExpected: boolean;
-  #layout: ClusterLayout;
-  #companion: Companion | undefined;
+  readonly isExpected: boolean;
+  readonly #layout: ClusterLayout;
+  readonly #companion: Companion | undefined;
   /** The last complete report in each file. */
   readonly #last = new Map<string, GatewayReport>();
 
-  constructor(layout: ClusterLayout) {
-    this.#layout = layout;
-    this.isExpected = existsSync(layout.redisConfigFile);
-  }
-
-  get isChild(): boolean {
-    return this.#companion !== undefined;
-  }
-
-  /** From now on, the node is ready only while this gateway is. */
-  attach(companion: Companion): void {
+  /** With a companion, the node is ready only while that gateway is. */
+  constructor(layout: ClusterLayout, companion?: Companion) {
+    this.#layout = companion === undefined ? layout : layout.withGateway(companion.name);
     this.#companion = companion;
-    this.isExpected = true;
-    this.#layout = this.#layout.withGateway(companion.name);
+    this.isExpected = companion !== undefined || existsSync(layout.redisConfigFile);
   }
 
   /** Undefined if no gateway runs, and none should. */

@@ -71,8 +71,6 @@ function setUp() {
       grantOf: () => 'later',
     },
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
-    invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
-    exceedsQuota: () => false,
     describeStatus: () => '{"pid":1}',
     describeEvents: () => '[]',
     newDownload: () => new SnapshotDownload('/nowhere', new VirtualTime()),

@@ -127,8 +127,6 @@ function serviceOf({ replica }: ReplicaNode): ClientService {
     meter: new RequestMeter({ nowMs: () => 0 }),
     metrics: () => Promise.resolve(''),
     members: () => ({ kind: 'members', idx: 0, leader: 0, members: [] }),
-    invite: () => Promise.resolve({ invitation: '', expiresAtMs: 0 }),
-    exceedsQuota: () => false,
     describeStatus: () => '{}',
     describeEvents: () => '[]',
     newDownload: () => new SnapshotDownload('/nowhere', new VirtualTime()),
@@ -136,7 +134,10 @@ function serviceOf({ replica }: ReplicaNode): ClientService {
     requestDigest: () => undefined,
     reconfigure: () => undefined,
     abandon: () => undefined,
-    agreeToRescue: () => undefined,
+    handlers: {
+      invite: () => ({ kind: 'invited', invitation: '', expiresAtMs: 0 }),
+      agreeToRescue: () => undefined,
+    },
   });
 }
 
