@@ -100,7 +100,7 @@ class Scanner {
 
   #record(path: Path, position: TomlPosition): void {
     const name = tomlPath(path);
-    if (!this.positions.has(name)) this.positions.set(name, position);
+    this.positions.getOrInsert(name, position);
   }
 
   #take(pattern: RegExp): string {

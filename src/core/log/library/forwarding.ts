@@ -286,8 +286,7 @@ export class Forwarding<T> {
     const { server, pid } = this.#context;
     const { firstNumber, oldestNumber, attempt, ballot } = forward;
     const endNumber = firstNumber + entries.length;
-    const sender = this.#senders.get(runId) ?? { nextNumber: 0, places: [] };
-    this.#senders.set(runId, sender);
+    const sender = this.#senders.getOrInsert(runId, { nextNumber: 0, places: [] });
     sender.nextNumber = Math.max(sender.nextNumber, oldestNumber);
     sender.places = sender.places.filter((place) => place.endNumber > oldestNumber);
     const leader = server.getCurrentLeader();

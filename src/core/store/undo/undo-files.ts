@@ -22,13 +22,15 @@ import {
   replaceDataFile,
   snapshotFile,
 } from '../../log/storage/directory/data-directory.ts';
-import type { FoundRecord, KeptLog, RecoverRetention, RetainedLog, Retention } from '../../log/storage/kept/kept-log.ts';
+import type {
+  FoundRecord,
+  KeptLog,
+  RecoverRetention,
+  RetainedLog,
+  Retention,
+} from '../../log/storage/kept/kept-log.ts';
 import { FlushRecord, type FlushBase, type RecordRow } from './flush-record.ts';
-import {
-  segmentAt,
-  seqOf,
-  type KeptSegment,
-} from '../../log/storage/kept/kept-segments.ts';
+import { segmentAt, seqOf, type KeptSegment } from '../../log/storage/kept/kept-segments.ts';
 import { planUndoFiles } from './plan-undo-files.ts';
 
 export interface UndoBounds {
@@ -121,7 +123,7 @@ export class UndoFiles implements Retention {
 
   /** The disk space of the kept snapshots, which counts as free because a full disk removes them (D46). */
   get sizeBytes(): number {
-    return [...this.#snapshots.values()].reduce((sum, each) => sum + each, this.#leavingBytes);
+    return this.#snapshots.values().reduce((sum, each) => sum + each, this.#leavingBytes);
   }
 
   get isActive(): boolean {

@@ -35,7 +35,7 @@ export async function commonestFailure(
   for (const reason of reasons.filter((each) => each !== '')) {
     const pieces = reason.split(ID);
     const shape = pieces.filter((_, at) => at % 2 === 0).join('\n');
-    groups.set(shape, [...(groups.get(shape) ?? []), pieces]);
+    groups.getOrInsert(shape, []).push(pieces);
   }
   const [largest] = [...groups.values()].sort((a, b) => b.length - a.length);
   if (largest === undefined) return null;

@@ -45,7 +45,7 @@ export function groupByOwner<Key extends Candidate>(
 ): Recognition<Key> {
   const queues = new Map<ByteString, JobQueue>();
   for (const owner of owners) if (typeof owner === 'object') addQueue(queues, owner);
-  const owned = new Set([...queues.values()].flatMap(keysOfQueue).map(idOfKey));
+  const owned = new Set(queues.values().flatMap(keysOfQueue).map(idOfKey));
   return {
     queues: [...queues.values()],
     unrecognised: candidates.filter(

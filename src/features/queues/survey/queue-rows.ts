@@ -78,8 +78,7 @@ export function rowsOfOthers(db: number, keys: readonly QueueKey[]): Queue[] {
   for (const found of keys) {
     if (found.groups.length > 0) rows.push(row(found.key, 'stream', partsOf(found, 'stream')));
     if (found.type !== 'list') continue;
-    const shape = shapeOf(found.key);
-    if (!families.get(shape)?.push(found)) families.set(shape, [found]);
+    families.getOrInsert(shapeOf(found.key), []).push(found);
   }
   for (const [shape, lists] of families) {
     if (lists.length > MAX_ROWS_PER_SHAPE) {

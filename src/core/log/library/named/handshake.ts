@@ -252,8 +252,6 @@ export class Handshake<T> {
   }
 
   #peer(pid: Pid): Peer {
-    const peer = this.#peers.get(pid) ?? new Peer(pid);
-    this.#peers.set(pid, peer);
-    return peer;
+    return this.#peers.getOrInsertComputed(pid, () => new Peer(pid));
   }
 }

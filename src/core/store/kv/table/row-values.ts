@@ -57,7 +57,7 @@ export class RowValues {
 
   /** The memory that the slabs take. */
   get slabBytes(): number {
-    return [...this.#slots.values()].reduce((sum, slots) => sum + slots.slabBytes, 0);
+    return this.#slots.values().reduce((sum, slots) => sum + slots.slabBytes, 0);
   }
 
   sizeOf(row: number): number {

@@ -59,11 +59,8 @@ export interface WorkerReader extends KeyReader {
 export function remembering(keys: KeyReader): KeyReader {
   const once = <Args extends unknown[], Result>(read: (...args: Args) => Result) => {
     const results = new Map<string, Result>();
-    return (...args: Args): Result => {
-      const id = JSON.stringify(args);
-      if (!results.has(id)) results.set(id, read(...args));
-      return results.get(id)!;
-    };
+    return (...args: Args): Result =>
+      results.getOrInsertComputed(JSON.stringify(args), () => read(...args));
   };
   return {
     length: once(keys.length),

@@ -56,14 +56,10 @@ export function hiddenKeys(context: Context, prefix: ByteString): ByteString[] {
 
 /** Returns the counts of every gateway. */
 function recordsOf(context: Context, kind: TopicKind): readonly Hash[] {
-  const known = context.subscriberRecords.get(kind);
-  if (known !== undefined) return known;
-  const db = context.database(SUBSCRIPTIONS_DATABASE);
-  const records = hiddenKeys(context, `${kind} `).flatMap(
-    (key) => db.collection(key, 'hash') ?? [],
-  );
-  context.subscriberRecords.set(kind, records);
-  return records;
+  return context.subscriberRecords.getOrInsertComputed(kind, () => {
+    const db = context.database(SUBSCRIPTIONS_DATABASE);
+    return hiddenKeys(context, `${kind} `).flatMap((key) => db.collection(key, 'hash') ?? []);
+  });
 }
 
 function countOf(records: readonly Hash[], name: ByteString, context: Context): number {

@@ -20,7 +20,7 @@ export function cachePerNode<Script extends Sized>(
 ): (node: object) => CompiledScripts<Script> {
   const caches = new WeakMap<object, CompiledScripts<Script>>();
   const create = (node: object) => new CompiledScripts<Script>((each) => onEvicted?.(each, node));
-  return (node) => caches.get(node) ?? caches.set(node, create(node)).get(node)!;
+  return (node) => caches.getOrInsertComputed(node, create);
 }
 
 class CompiledScripts<Script extends Sized> {

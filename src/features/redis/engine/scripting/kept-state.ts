@@ -36,7 +36,7 @@ const NO_SETTINGS: Settings = {};
 const states = new WeakMap<object, KeptState>();
 
 export function keptStateOf(node: object): KeptState {
-  return states.get(node) ?? states.set(node, new KeptState()).get(node)!;
+  return states.getOrInsertComputed(node, () => new KeptState());
 }
 
 /** A gateway may narrow a user's rights, and variables must not carry data around that. */
@@ -165,8 +165,7 @@ export class KeptState {
   #add(library: Library, user: ByteString): Entry {
     const turn = this.turns.create();
     const entry = { library, user, turn, variables: new Variables(), sizeBytes: 0 };
-    const entries = this.#libraries.get(library) ?? new Map<ByteString, Entry>();
-    this.#libraries.set(library, entries.set(user, entry));
+    this.#libraries.getOrInsert(library, new Map()).set(user, entry);
     // The turn may refer to an earlier batch of this round, which can be undone as well.
     if (this.turns.place.mode === 'round') this.#undo.push(() => this.#reset(library, user));
     return entry;

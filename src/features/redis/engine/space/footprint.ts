@@ -84,7 +84,7 @@ export function footprintOf(effects: readonly Effect[], keys: KeyFacts): Footpri
     takenCount,
     keepsElement: gains.size > 0 || KEEPING_EDITS.some((kind) => kinds.has(kind)),
     // Laravel moves each due job to two lists, so the lists are compared one by one.
-    lengthensQueue: addsToStream || [...gains.values()].some((gain) => gain > takenCount),
+    lengthensQueue: addsToStream || gains.values().some((gain) => gain > takenCount),
     isOnlyScored: kinds.size === 1 && kinds.has('zsetPut'),
   };
 }

@@ -20,12 +20,10 @@ const DESCRIPTIONS = new WeakMap<object, ReadonlyMap<string, Description>>();
 
 /** Returns the commands and their subcommands by name. */
 function descriptionsOf({ commands }: GatewayState): ReadonlyMap<string, Description> {
-  let descriptions = DESCRIPTIONS.get(commands);
-  if (descriptions === undefined) {
+  return DESCRIPTIONS.getOrInsertComputed(commands, () => {
     const all = commands.map(describe).flatMap((each) => [each, ...each.subcommands]);
-    DESCRIPTIONS.set(commands, (descriptions = new Map(all.map((each) => [each.name, each]))));
-  }
-  return descriptions;
+    return new Map(all.map((each) => [each.name, each]));
+  });
 }
 
 /**

@@ -62,12 +62,9 @@ export class NamedClients {
 
   /** Resolves to the clients of other gateways that the caller may see, or to none without a leader. */
   others({ user }: ClientState): Promise<ListedClient[]> {
-    let reading = this.#readings.get(user);
-    if (reading === undefined) {
-      reading = this.#read(user).finally(() => this.#readings.delete(user));
-      this.#readings.set(user, reading);
-    }
-    return reading;
+    return this.#readings.getOrInsertComputed(user, () =>
+      this.#read(user).finally(() => this.#readings.delete(user)),
+    );
   }
 
   async #read(user: number): Promise<ListedClient[]> {

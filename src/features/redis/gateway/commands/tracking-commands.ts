@@ -90,7 +90,7 @@ function receiverOf({ redirectId }: TrackingRequest, client: ClientState): Clien
     if (client.protocol === 3) return undefined;
     fail('a connection gets no invalidations in RESP2; use REDIRECT, or RESP3 (HELLO 3)');
   }
-  const receiver = [...client.gateway.clients].find(({ id }) => id === redirectId);
+  const receiver = client.gateway.clients.values().find(({ id }) => id === redirectId);
   return receiver !== undefined && mayRedirect(client, receiver) ? receiver : fail(NO_RECEIVER);
 }
 

@@ -43,8 +43,7 @@ export class HeldMessages {
   }
 
   add(subscriber: Subscriber, held: Held): void {
-    const queue = this.#queues.get(subscriber) ?? { items: [], sizeBytes: 0 };
-    this.#queues.set(subscriber, queue);
+    const queue = this.#queues.getOrInsert(subscriber, { items: [], sizeBytes: 0 });
     queue.items.push(held);
     this.#account(queue, held, 1);
   }

@@ -37,7 +37,7 @@ export class Precedence {
   enter(subjects: readonly string[]): () => void {
     const ticket = ++this.#lastTicket;
     for (const subject of subjects) {
-      this.#tickets.set(subject, (this.#tickets.get(subject) ?? new Set<number>()).add(ticket));
+      this.#tickets.getOrInsertComputed(subject, () => new Set()).add(ticket);
     }
     return () => {
       for (const subject of subjects) {

@@ -355,9 +355,7 @@ export class Subscriptions {
   }
 
   #noteArrival(subscriber: Subscriber, command: Arguments, arrival: Arrival): void {
-    const arrivals = this.#arrivals.get(subscriber) ?? new Map<Arguments, Arrival>();
-    arrivals.set(command, arrival);
-    this.#arrivals.set(subscriber, arrivals);
+    this.#arrivals.getOrInsertComputed(subscriber, () => new Map()).set(command, arrival);
   }
 
   #forget({ release, join }: Arrival): void {
@@ -629,7 +627,7 @@ export class Subscriptions {
         if (fromIdx !== Infinity) behind.add(subscriber);
     }
     for (const [subscriber, arrivals] of this.#arrivals) {
-      const hasStarted = [...arrivals.values()].some(({ join }) => join?.startIdx !== undefined);
+      const hasStarted = arrivals.values().some(({ join }) => join?.startIdx !== undefined);
       if (hasStarted || this.#held.has(subscriber)) behind.add(subscriber);
     }
     for (const subscriber of behind) this.#abort(subscriber, reason);

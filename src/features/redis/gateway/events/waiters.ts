@@ -340,8 +340,7 @@ export class Waiters implements WaiterHost, KeyListener {
     for (const waiter of all) {
       for (const line of this.#linesOf.get(waiter)!) {
         if (line === woken) continue;
-        const cursor = cursors.get(line) ?? new LineCursor(line);
-        cursors.set(line, cursor);
+        const cursor = cursors.getOrInsertComputed(line, () => new LineCursor(line));
         while (line.isDue || restingCount < MAX_RESTING_PREDECESSORS) {
           const earlier = cursor.nextBefore(waiter);
           if (earlier === undefined) break;

@@ -26,9 +26,8 @@ export class Unauthenticated {
   add(connection: Pending): void {
     if (this.#byHost.get(connection.host)?.has(connection) === true) return;
     if (this.#count >= MAX_REDIS_CONNECTIONS_BEFORE_AUTH) this.evict();
-    const timers = this.#byHost.get(connection.host) ?? new Map<Pending, Timer>();
     const timer = this.#scheduler.after(REDIS_AUTH_TIMEOUT_MS, () => connection.onLoginDeadline());
-    this.#byHost.set(connection.host, timers.set(connection, timer));
+    this.#byHost.getOrInsertComputed(connection.host, () => new Map()).set(connection, timer);
     this.#count++;
   }
 

@@ -40,12 +40,11 @@ export class TaskTurns {
       this.#sliceUsedMs += clock.nowMs() - startedAtMs;
       return outcome;
     }
-    const queue = this.#users.get(user) ?? { tasks: [], usedMs: 0 };
-    this.#users.set(user, queue);
+    const queue = this.#users.getOrInsert(user, { tasks: [], usedMs: 0 });
     if (queue.tasks.length === 0) queue.usedMs = Math.max(queue.usedMs, this.#floorMs);
     if (this.#waitingCount++ === 0) this.#ports.scheduler.defer(this.#runSlice);
     return new Promise((resolve) => {
-      queue.tasks.push(() => resolve(new Promise((done) => done(task()))));
+      queue.tasks.push(() => resolve(Promise.try(task)));
     });
   }
 

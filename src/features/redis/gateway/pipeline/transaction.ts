@@ -89,7 +89,7 @@ export class Transaction<C> {
     commands.forEach(([, name], at) => {
       const key = copyOf(name!);
       const watch = { db, key, sinceIdx, existed: replies[at] !== ':0\r\n' };
-      if (!this.watches.has(`${db} ${key}`)) this.watches.set(`${db} ${key}`, watch);
+      this.watches.getOrInsert(`${db} ${key}`, watch);
     });
   }
 

@@ -20,8 +20,7 @@ export class LargeReads {
 
   /** Resolves to all parts of the answer. Rejects with `OMNIKV_TRANSACTION_TOO_LARGE` beyond the limit. */
   async fetch(firstPart: Uint8Array, firstId: number): Promise<Uint8Array[]> {
-    let end!: () => void;
-    const ended = new Promise<void>((resolve) => (end = resolve));
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     this.#reads.add(ended);
     const partialBytes = Math.min(REDIS_PARTIAL_REPLY_BYTES, this.#maxBytes / 4);
     let sizeBytes = 0;

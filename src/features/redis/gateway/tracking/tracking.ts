@@ -125,9 +125,8 @@ export class Tracking {
     this.#prefixBytes = sizeBytes;
     this.#caches.add(cache);
     for (const prefix of prefixes.map(copyOf)) {
-      const byPrefix = this.#listeners.get(prefix.length) ?? new Map<ByteString, Set<Cache>>();
-      byPrefix.set(prefix, (byPrefix.get(prefix) ?? new Set<Cache>()).add(cache));
-      this.#listeners.set(prefix.length, byPrefix);
+      const byPrefix = this.#listeners.getOrInsert(prefix.length, new Map());
+      byPrefix.getOrInsert(prefix, new Set()).add(cache);
       cache.prefixes.add(prefix);
     }
     this.#run();
