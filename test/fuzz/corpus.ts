@@ -32,9 +32,9 @@ import { FRAME_KIND } from '../../src/core/log/wire/frame.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../src/core/store/wire/announcement-codec.ts';
+} from '../../src/features/hosts/access/announcement-codec.ts';
 import { decodeLoginClaim, encodeLoginClaim } from '../../src/core/store/wire/login-claim-codec.ts';
-import { decodeZoneNotice, encodeZoneNotice } from '../../src/core/store/wire/zone-codec.ts';
+import { decodeZoneNotice, encodeZoneNotice } from '../../src/features/monitor/node/zone-codec.ts';
 import { announcement } from '../core/store/wire/access-arbitraries.ts';
 import * as arbitrary from '../core/store/wire/arbitraries.ts';
 import { bodyOf } from '../core/store/wire/frames.ts';

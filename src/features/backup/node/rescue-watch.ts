@@ -10,7 +10,7 @@ import { startNodes } from '../../../core/base/advice/index.ts';
 import { EXIT, OmnikvError } from '../../../core/base/errors.ts';
 import { RUN_FILE_CHECK_MS } from '../../../core/base/limits.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
-import { isDirectoryHeld } from '../../../core/base/platform/held-directory.ts';
+import { isDirectoryHeld } from '../rescue/held-directory.ts';
 import { sleep } from '../../../core/base/platform/node/real-time.ts';
 import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 

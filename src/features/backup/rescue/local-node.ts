@@ -6,7 +6,7 @@ import { totalmem } from 'node:os';
 import { advice, again, omnikv, stopNodes } from '../../../core/base/advice/index.ts';
 import { SHUTDOWN_GRACE_MS } from '../../../core/base/limits.ts';
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
-import { isDirectoryHeld } from '../../../core/base/platform/held-directory.ts';
+import { isDirectoryHeld } from './held-directory.ts';
 import { collectStatus } from '../../../core/admin/index.ts';
 import {
   findCluster,

@@ -18,7 +18,7 @@ import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { HttpAddress } from '../../../core/config/http-address.ts';
 import { encodeRunDirectoryFile, parseSupervisorFile } from '../../../core/config/run-file.ts';
-import { isDirectoryHeld } from '../../../core/base/platform/held-directory.ts';
+import { isDirectoryHeld } from './held-directory.ts';
 import { machine } from '../../../core/base/platform/machine.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';

@@ -23,10 +23,7 @@ import type { Refusal } from '../../../core/node/replica/requests/request.ts';
 import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import type { GateDecision } from '../../../core/transport/access-gate.ts';
 import { LogThrottle } from '../../../core/transport/log-throttle.ts';
-import {
-  decodeAnnouncement,
-  encodeAnnouncement,
-} from '../../../core/store/wire/announcement-codec.ts';
+import { decodeAnnouncement, encodeAnnouncement } from './announcement-codec.ts';
 import type { MemberAddress } from '../../../core/store/wire/client-messages.ts';
 import type { AnswerTo } from '../../../core/store/wire/requests.ts';
 import { AddressBook } from './address-book.ts';

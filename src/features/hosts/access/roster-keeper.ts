@@ -16,7 +16,7 @@ import type { Configuration } from '../../../core/base/membership.ts';
 import type { Clock, Logger } from '../../../core/base/platform/ports/index.ts';
 import type { StateMachine } from '../../../core/node/replica/ports/state-machine.ts';
 import type { Replica } from '../../../core/node/replica/replica.ts';
-import type { Announcement } from '../../../core/store/wire/announcement-codec.ts';
+import type { Announcement } from './announcement-codec.ts';
 import { loggedAddress, type AddressBook } from './address-book.ts';
 import type { OwnRequests } from './own-requests.ts';
 import { nextRosterChange, type AdmissionPolicy, type Candidate } from './roster-plan.ts';

@@ -11,7 +11,7 @@ import type { CertifiedIdentity, NodeIdentity } from '../../../core/base/identit
 import type { Credentials } from '../../../core/transport/credentials.ts';
 import { MAX_PSK_FRAME_BYTES } from '../../../core/base/limits.ts';
 import { FRAME_KIND } from '../../../core/log/wire/frame.ts';
-import { decodePskReply, encodePskRequest } from '../../../core/store/wire/psk-codec.ts';
+import { decodePskReply, encodePskRequest } from './psk-codec.ts';
 import type { Scheduler } from '../../../core/base/platform/ports/index.ts';
 import { FrameSocket } from '../../../core/transport/frame-socket.ts';
 import { connectTls, contextOf } from '../tls/tls-connect.ts';

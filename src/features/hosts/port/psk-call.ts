@@ -11,7 +11,7 @@ import {
 } from '../../../core/base/limits.ts';
 import type { Scheduler } from '../../../core/base/platform/ports/index.ts';
 import { FRAME_KIND } from '../../../core/log/wire/frame.ts';
-import { decodePskReply, encodePskRequest } from '../../../core/store/wire/psk-codec.ts';
+import { decodePskReply, encodePskRequest } from './psk-codec.ts';
 import { FrameSocket } from '../../../core/transport/frame-socket.ts';
 import { systemResolver } from '../tls/system-resolver.ts';
 import type { TcpConnectOptions } from '../tls/tcp-connect.ts';

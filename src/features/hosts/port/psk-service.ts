@@ -10,7 +10,7 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_PSK_FRAME_BYTES } from '../../../core/base/limits.ts';
 import type { Logger, Scheduler } from '../../../core/base/platform/ports/index.ts';
 import { FRAME_KIND } from '../../../core/log/wire/frame.ts';
-import { encodePskReply } from '../../../core/store/wire/psk-codec.ts';
+import { encodePskReply } from './psk-codec.ts';
 import { FrameSocket } from '../../../core/transport/frame-socket.ts';
 import { remoteHostOf } from '../../../core/transport/remote-host.ts';
 

@@ -10,7 +10,7 @@ import { CacheWriter } from '../../../core/base/platform/cache-writer.ts';
 import type { AsyncFiles } from '../../../core/base/platform/ports/async-files.ts';
 import type { FileSystem, Logger } from '../../../core/base/platform/ports/index.ts';
 import type { PeerLinks } from '../../../core/transport/peer-links.ts';
-import { decodeZoneNotice, encodeZoneNotice } from '../../../core/store/wire/zone-codec.ts';
+import { decodeZoneNotice, encodeZoneNotice } from './zone-codec.ts';
 import type { Replica } from '../../../core/node/replica/replica.ts';
 import type { Exposition } from '../../../core/node/server/exposition.ts';
 

@@ -8,7 +8,7 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../core/base/limits.ts';
 import { nodeRandom } from '../../../core/base/platform/node/node-random.ts';
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
-import { scrypt } from '../../../core/base/platform/node/scrypt.ts';
+import { scrypt } from './scrypt.ts';
 import type { Client } from '../../../core/client/index.ts';
 import {
   checkUser,

@@ -2,7 +2,7 @@
 
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeRandom } from '../../../core/base/platform/node/node-random.ts';
-import { scrypt } from '../../../core/base/platform/node/scrypt.ts';
+import { scrypt } from '../client/scrypt.ts';
 import type { ReplicaOptions } from '../../../core/node/replica/replica-options.ts';
 import type { RequestHandlers } from '../../../core/node/server/client-service.ts';
 import type { Exposition } from '../../../core/node/server/exposition.ts';

@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import type { Offer } from '../../../../src/core/store/kv/model/access.ts';
 import type { AccessChange } from '../../../../src/core/store/kv/operations/access.ts';
 import type { OperationReply } from '../../../../src/core/store/kv/operations/replies.ts';
-import type { Announcement } from '../../../../src/core/store/wire/announcement-codec.ts';
+import type { Announcement } from '../../../../src/features/hosts/access/announcement-codec.ts';
 import {
   BACKUP_KINDS,
   type ClientRequestBody,

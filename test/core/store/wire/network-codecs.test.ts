@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { decodeAlive, encodeAlive } from '../../../../src/core/store/wire/alive-codec.ts';
 import { FRAME_HEADER_BYTES, FRAME_TRAILER_BYTES } from '../../../../src/core/log/wire/frame.ts';
-import { decodePskReply, encodePskReply } from '../../../../src/core/store/wire/psk-codec.ts';
+import { decodePskReply, encodePskReply } from '../../../../src/features/hosts/port/psk-codec.ts';
 
 const bodyOf = (frame: Uint8Array): Uint8Array =>
   frame.slice(FRAME_HEADER_BYTES, -FRAME_TRAILER_BYTES);

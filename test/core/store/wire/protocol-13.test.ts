@@ -20,7 +20,10 @@ import type { Command } from '../../../../src/core/store/kv/operations/command.t
 import { readEffects } from '../../../../src/core/store/kv/redis/effect-codec.ts';
 import { flusherOf, flushNoteOf } from '../../../../src/core/store/kv/redis/flush-note.ts';
 import type { Effect } from '../../../../src/core/store/kv/redis/model/effect.ts';
-import { decodeZoneNotice, encodeZoneNotice } from '../../../../src/core/store/wire/zone-codec.ts';
+import {
+  decodeZoneNotice,
+  encodeZoneNotice,
+} from '../../../../src/features/monitor/node/zone-codec.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { encodeEffects } from '../kv/redis/redis-state.ts';
 import { LocalRedis } from '../../../features/redis/engine/local-redis.ts';

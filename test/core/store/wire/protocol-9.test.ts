@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../../src/core/store/wire/announcement-codec.ts';
+} from '../../../../src/features/hosts/access/announcement-codec.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
 import * as wire from '../../../../src/core/store/wire/index.ts';
 import { readRoot } from '../../../style/sources.ts';

@@ -27,7 +27,7 @@ import { storedSetting } from '../../../../src/core/store/kv/redis/settings.ts';
 import { itemsOfEntry } from '../../../../src/core/store/kv/redis/stream/entry.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
-import { scrypt } from '../../../../src/core/base/platform/node/scrypt.ts';
+import { scrypt } from '../../../../src/features/redis/client/scrypt.ts';
 import { ClockFile } from '../../../../src/core/node/replica/time/clock-file.ts';
 import { encodeEffects } from '../../../core/store/kv/redis/redis-state.ts';
 import { ROOT } from '../../../style/sources.ts';

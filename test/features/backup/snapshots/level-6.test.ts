@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { scrypt } from '../../../../src/core/base/platform/node/scrypt.ts';
+import { scrypt } from '../../../../src/features/redis/client/scrypt.ts';
 import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
 import {
   decodeCommand,

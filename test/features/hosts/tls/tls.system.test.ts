@@ -20,7 +20,7 @@ import {
   encodeHello,
 } from '../../../../src/core/store/wire/index.ts';
 import { FrameReader } from '../../../../src/core/log/wire/frame-reader.ts';
-import { encodePskRequest } from '../../../../src/core/store/wire/psk-codec.ts';
+import { encodePskRequest } from '../../../../src/features/hosts/port/psk-codec.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
 import { until } from '../../../support/until.ts';
 import {

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
 import { decodeResults } from '../../../../src/features/redis/engine/batch/results.ts';
-import { scrypt } from '../../../../src/core/base/platform/node/scrypt.ts';
+import { scrypt } from '../../../../src/features/redis/client/scrypt.ts';
 import { batchOf, RedisWorld, repliesOf } from './redis-world.ts';
 
 const digestOf = (n: number): string => n.toString(16).padStart(64, '0');

@@ -29,7 +29,7 @@ import {
 } from '../../../../core/store/kv/model/format-constants.ts';
 import { parseU64 } from '../../../../core/store/kv/model/value.ts';
 import type { Hash, Page } from '../../../../core/store/kv/redis/collections/collection.ts';
-import { DeferredSortedSet } from '../../../../core/store/kv/redis/collections/deferred-sorted-set.ts';
+import { DeferredSortedSet } from './deferred-sorted-set.ts';
 import type { QueuePage } from '../../../../core/store/kv/redis/directory/key-directory.ts';
 import { copiedBytesOf } from '../../../../core/store/kv/redis/directory/record.ts';
 import { EditRuns } from '../../../../core/store/kv/redis/edit-runs.ts';

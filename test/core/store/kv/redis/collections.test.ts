@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Page } from '../../../../../src/core/store/kv/redis/collections/collection.ts';
-import { DeferredSortedSet } from '../../../../../src/core/store/kv/redis/collections/deferred-sorted-set.ts';
+import { DeferredSortedSet } from '../../../../../src/features/redis/engine/execution/deferred-sorted-set.ts';
 import type {
   CollectionOf,
   CollectionType,

@@ -1,5 +1,5 @@
-import { machine } from './machine.ts';
-import { nodeFileSystem } from './node/node-file-system.ts';
+import { machine } from '../../../core/base/platform/machine.ts';
+import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 
 /** Whether a living process has locked the directory with `machine.guard`, in any container. */
 export async function isDirectoryHeld(path: string): Promise<boolean> {

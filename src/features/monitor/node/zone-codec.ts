@@ -5,11 +5,11 @@
  *     zone notice: the name of the sender's zone, which is empty if it has none
  */
 
-import { DecodeFailure } from '../../base/codec/decode-failure.ts';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
-import { MAX_HANDSHAKE_BYTES, MAX_ZONE_LENGTH } from '../../base/limits.ts';
-import { isZoneName } from '../../base/zones.ts';
-import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
+import { DecodeFailure } from '../../../core/base/codec/decode-failure.ts';
+import { decodeAll, type Decoded } from '../../../core/base/codec/decoded.ts';
+import { MAX_HANDSHAKE_BYTES, MAX_ZONE_LENGTH } from '../../../core/base/limits.ts';
+import { isZoneName } from '../../../core/base/zones.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../../core/log/wire/frame.ts';
 
 export interface ZoneNotice {
   readonly zone: string | undefined;

@@ -6,13 +6,13 @@
  *              1 | error id | message | number of suggestions | suggestions
  */
 
-import type { ByteReader } from '../../base/codec/byte-reader.ts';
-import { notKnown } from '../../base/codec/decode-failure.ts';
-import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
-import { MAX_MESSAGE_BYTES, writeMessage } from '../../base/codec/message-text.ts';
-import { isErrorId, OmnikvError } from '../../base/errors.ts';
-import { MAX_PSK_FRAME_BYTES } from '../../base/limits.ts';
-import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
+import type { ByteReader } from '../../../core/base/codec/byte-reader.ts';
+import { notKnown } from '../../../core/base/codec/decode-failure.ts';
+import { decodeAll, type Decoded } from '../../../core/base/codec/decoded.ts';
+import { MAX_MESSAGE_BYTES, writeMessage } from '../../../core/base/codec/message-text.ts';
+import { isErrorId, OmnikvError } from '../../../core/base/errors.ts';
+import { MAX_PSK_FRAME_BYTES } from '../../../core/base/limits.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../../core/log/wire/frame.ts';
 
 const REPLY = { payload: 0, error: 1 } as const;
 const MAX_SUGGESTIONS = 8;

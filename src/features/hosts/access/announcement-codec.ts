@@ -6,11 +6,11 @@
  *     announcement: address | 1 if the sender reports that it has caught up, otherwise 0
  */
 
-import { decodeAll, type Decoded } from '../../base/codec/decoded.ts';
-import { bool, record } from '../../base/codec/fields.ts';
-import { addressField } from '../kv/model/access.ts';
-import { MAX_HANDSHAKE_BYTES } from '../../base/limits.ts';
-import { beginFrame, endFrame, FRAME_KIND } from '../../log/wire/frame.ts';
+import { decodeAll, type Decoded } from '../../../core/base/codec/decoded.ts';
+import { bool, record } from '../../../core/base/codec/fields.ts';
+import { addressField } from '../../../core/store/kv/model/access.ts';
+import { MAX_HANDSHAKE_BYTES } from '../../../core/base/limits.ts';
+import { beginFrame, endFrame, FRAME_KIND } from '../../../core/log/wire/frame.ts';
 
 export interface Announcement {
   readonly address: string;

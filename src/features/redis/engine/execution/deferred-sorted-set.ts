@@ -4,12 +4,17 @@
  * state itself never holds such a set.
  */
 
-import type { ByteString } from '../../../../base/codec/byte-string.ts';
-import type { Page, ScoredMember, SortedSet, SortedSetEdit } from './collection.ts';
-import { MIN_BULK_SIZE } from './item-batch.ts';
-import type { SmallContent } from './leaf.ts';
-import { MAX_FLAT_SIZE } from './name-index.ts';
-import { sizeBytesOf, storedBytesOf } from './usage.ts';
+import type { ByteString } from '../../../../core/base/codec/byte-string.ts';
+import type {
+  Page,
+  ScoredMember,
+  SortedSet,
+  SortedSetEdit,
+} from '../../../../core/store/kv/redis/collections/collection.ts';
+import { MIN_BULK_SIZE } from '../../../../core/store/kv/redis/collections/item-batch.ts';
+import type { SmallContent } from '../../../../core/store/kv/redis/collections/leaf.ts';
+import { MAX_FLAT_SIZE } from '../../../../core/store/kv/redis/collections/name-index.ts';
+import { sizeBytesOf, storedBytesOf } from '../../../../core/store/kv/redis/collections/usage.ts';
 
 /** The first command that needs the order sorts all of these, so this bounds its delay. */
 const MAX_DEFERRED_SCORES = 2_048;
