@@ -8,6 +8,11 @@ import { serverFields } from './core/config/server-settings.ts';
 import { readConfigFile } from './core/log/config/config-file.ts';
 import { throwAdvised } from './core/log/library/library-advice.ts';
 import { OmniPaxosConfig as LogConfig } from './core/log/library/omnipaxos.ts';
+import { QUEUE_SETTINGS } from './features/queues/settings.ts';
+import { REDIS_SETTINGS } from './features/redis/settings.ts';
+
+/** `CLUSTER_FEATURES` has the same settings, but would load much else into a user's program. */
+const FEATURES = [{ settings: REDIS_SETTINGS }, { settings: QUEUE_SETTINGS }];
 
 /**
  * The configuration of one server: validated, and never changed afterwards.
@@ -26,7 +31,7 @@ export class OmniPaxosConfig extends LogConfig {
    */
   static override withToml(path: string): OmniPaxosConfig {
     try {
-      const file = readConfigFile({ fileSystem: nodeFileSystem, path }, serverFields());
+      const file = readConfigFile({ fileSystem: nodeFileSystem, path }, serverFields(FEATURES));
       return new OmniPaxosConfig(file.options);
     } catch (error) {
       throwAdvised(error);

@@ -134,7 +134,7 @@ async function readNodeFile(
     const { omniPaxos, ...server } = await readNodeConfig(cluster, pid);
     return {
       json: { ...Object.fromEntries(Object.entries(omniPaxos)), ...server, path },
-      settings: listNodeSettings({ fileSystem: cluster.fileSystem, layout: cluster.layout, pid }),
+      settings: listNodeSettings({ ...cluster, pid }),
     };
   } catch (unreadable) {
     if (unreadable instanceof OmnikvError && error !== undefined) return undefined;

@@ -6,14 +6,18 @@ import { deleteKeysIfLast } from './hosts/authority/removed-host.ts';
 import { HostsPart } from './hosts/node/hosts-part.ts';
 import { MonitorPart } from './monitor/node/monitor-part.ts';
 import { queuesPart } from './queues/node/queues-part.ts';
+import { QUEUE_SETTINGS } from './queues/settings.ts';
 import { RedisPart, redisPort } from './redis/node/redis-part.ts';
+import { REDIS_SETTINGS } from './redis/settings.ts';
 
 const redis: NodeFeature<RedisPart> = {
+  settings: REDIS_SETTINGS,
   redisPort,
   createPart: (node) => new RedisPart(node),
 };
 
 const queues: NodeFeature = {
+  settings: QUEUE_SETTINGS,
   createPart: (node, partOf) => queuesPart(node, partOf(redis)),
 };
 

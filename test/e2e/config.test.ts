@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 import { serverFields } from '../../src/core/config/server-settings.ts';
 import { PROTOCOL_FIELDS } from '../../src/core/log/config/config-fields.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 async function created(nodeCount: number, ...flags: string[]): Promise<TempCluster> {
@@ -42,7 +43,7 @@ it.each([
   if (text !== undefined) writeFileSync(path, text);
   const shown = await cluster.ok('config');
   expect(parse(shown)).toMatchObject(expected);
-  const fields = [...PROTOCOL_FIELDS, ...serverFields().fields];
+  const fields = [...PROTOCOL_FIELDS, ...serverFields(CLUSTER_FEATURES).fields];
   for (const { key } of fields.filter((field) => !['peers', 'nodes'].includes(field.key)))
     expect(shown).toMatch(new RegExp(`^${key} = |^# ${key} is not set`, 'm'));
   writeFileSync(path, shown);

@@ -6,7 +6,7 @@ import { OmnikvError } from '../../core/base/errors.ts';
 
 export async function readNodeConfig(cluster: Cluster, pid: number): Promise<NodeConfig> {
   const { loadNodeConfig } = await import('../../core/config/node-config.ts');
-  return loadNodeConfig({ fileSystem: cluster.fileSystem, layout: cluster.layout, pid });
+  return loadNodeConfig({ ...cluster, pid });
 }
 
 /** Returns the path of a node's log file, or the default path if its configuration is invalid. */

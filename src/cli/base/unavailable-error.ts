@@ -96,10 +96,10 @@ export async function withHostAdvice(cluster: ClusterLocation, thrown: Error): P
 }
 
 /** The flags that give a new node the addresses and the zone in the file of this host's node. */
-async function joinFlagsOf({ fileSystem, layout, pids }: Cluster): Promise<readonly string[]> {
+async function joinFlagsOf(cluster: Cluster): Promise<readonly string[]> {
   const { loadNodeConfig } = await import('../../core/config/node-config.ts');
   const { network, zone } =
-    ifReadable(() => loadNodeConfig({ fileSystem, layout, pid: pids[0]! })) ?? {};
+    ifReadable(() => loadNodeConfig({ ...cluster, pid: cluster.pids[0]! })) ?? {};
   if (network === undefined) return ['--listen', 'HOST'];
   return [
     ...['--listen', formatEndpoint(network.listen)],

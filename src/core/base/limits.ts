@@ -13,7 +13,6 @@ export * from './limits/log.ts';
 export * from './limits/membership.ts';
 export * from './limits/process.ts';
 export * from './limits/protocol.ts';
-export * from './limits/queue-metrics.ts';
 export * from './limits/redis-execution.ts';
 export * from './limits/redis-gateway.ts';
 export * from './limits/requests.ts';

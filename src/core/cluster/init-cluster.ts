@@ -211,7 +211,7 @@ async function build(cluster: Cluster, options: InitClusterOptions): Promise<voi
     writing(path, () => createNodeDirectory({ fileSystem, random: nodeRandom, path, identity }));
     const network = first && withPortOffset(first, pid - 1);
     const placement = placements?.[pid - 1];
-    const text = renderNodeFile({ fileSystem, pid, pids, storage, network, placement });
+    const text = renderNodeFile({ ...cluster, pid, storage, network, placement });
     writeFileAtomically(fileSystem, layout.nodeConfigFile(pid), text);
   }
   await fill?.(cluster).catch((error: unknown) => {

@@ -133,12 +133,9 @@ export interface NewNode {
 }
 
 /** Undefined if the node has no usable file here, which may be why it is being replaced. */
-function configOfNode(
-  { fileSystem, layout }: Cluster,
-  pid: number | undefined,
-): NodeConfig | undefined {
+function configOfNode(cluster: Cluster, pid: number | undefined): NodeConfig | undefined {
   try {
-    return pid === undefined ? undefined : loadNodeConfig({ fileSystem, layout, pid });
+    return pid === undefined ? undefined : loadNodeConfig({ ...cluster, pid });
   } catch (error) {
     if (errorIdOf(error) === undefined) throw error;
     return undefined;
@@ -166,14 +163,12 @@ export function createNode(cluster: Cluster, { pid, members, placement, ports }:
   const peers = readMembershipFile(fileSystem, path)?.peers ?? members;
   const like = members.find(hasFile) ?? members[0]!;
   const others = layout.pids().filter(hasFile);
-  const networks = others.map(
-    (other) => loadNodeConfig({ fileSystem, layout, pid: other }).network,
-  );
+  const networks = others.map((other) => loadNodeConfig({ ...cluster, pid: other }).network);
   const text = renderNodeFile({
-    fileSystem,
+    ...cluster,
     pid,
     pids: [...peers, pid],
-    like: loadNodeConfig({ fileSystem, layout, pid: like }),
+    like: loadNodeConfig({ ...cluster, pid: like }),
     network: ports?.network ?? nextNetwork(networks),
     http: ports?.http,
     placement,
@@ -188,7 +183,7 @@ function withPortsOf(cluster: Cluster, pid: number, from: number | undefined): s
   const { network = own.network, http = own.http } = old;
   if (isDeepStrictEqual([network, http], [own.network, own.http])) return undefined;
   return renderNodeFile({
-    fileSystem: cluster.fileSystem,
+    ...cluster,
     pid,
     pids: own.omniPaxos.membership.members,
     like: own,

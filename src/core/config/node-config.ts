@@ -13,14 +13,16 @@ import type { FileSystem } from '../base/platform/ports/index.ts';
 import type { ClusterLayout } from './cluster-layout.ts';
 import { readConfigFile } from '../log/config/config-file.ts';
 import { configError } from '../base/settings/config-problem.ts';
+import type { FeatureWithSettings } from './feature-setting.ts';
 import { parseHttpAddress, type HttpAddress } from './http-address.ts';
 import { parseNetwork, type NetworkConfig } from './network-config.ts';
 import { OmniPaxosConfig } from '../log/config/omnipaxos-config.ts';
 import { findLoggerFile } from '../log/config/logger-file.ts';
 import { priorityIn, type PlacementFlags } from './placement.ts';
-import { serverFields, type ServerOptions } from './server-settings.ts';
+import { serverFields, settingsOfFeatures, type ServerOptions } from './server-settings.ts';
 import type { TomlDocument } from '../base/settings/toml-document.ts';
 
+/** The object also has a field for each setting of a feature, which `settingOf` reads. */
 export interface NodeConfig {
   readonly omniPaxos: OmniPaxosConfig;
   /** The duration of one protocol tick. */
@@ -48,10 +50,6 @@ export interface NodeConfig {
   readonly leaderZone?: string | undefined;
   /** Where the node serves metrics and health checks, if anywhere. */
   readonly http: HttpAddress | undefined;
-  /** Whether the metrics name the job queues. */
-  readonly showsQueueNames?: true | undefined;
-  /** The work that one Redis command, script or EXEC may do. Undefined for the default. */
-  readonly redisWorkLimit?: number | undefined;
   /** The absolute path of the node's log file (Z8). */
   readonly loggerFile: string;
   /**
@@ -65,29 +63,35 @@ export interface LoadNodeConfigOptions {
   readonly fileSystem: FileSystem;
   readonly layout: ClusterLayout;
   readonly pid: number;
+  readonly features: readonly FeatureWithSettings[];
   /** Replaces the file's zone and priority, but does not affect the digest. */
   readonly placement?: PlacementFlags | undefined;
 }
 
 /** Throws `OMNIKV_INVALID_CONFIG`, or `OMNIKV_IO` if the file cannot be read. */
 export function loadNodeConfig(options: LoadNodeConfigOptions): NodeConfig {
-  const { fileSystem, layout, pid, placement = {} } = options;
+  const { fileSystem, layout, pid, features, placement = {} } = options;
   const name = `config/node${pid}.toml`;
   const ifMissing = advice`Restore the file. If it is lost, start only the other nodes, and replace this one: ${replaceNodes(pid)}.`;
   const path = layout.nodeConfigFile(pid);
-  const file = readConfigFile({ fileSystem, path, name, ifMissing }, serverFields());
+  const file = readConfigFile({ fileSystem, path, name, ifMissing }, serverFields(features));
   const server: ServerOptions = file.server;
   const omniPaxos = new OmniPaxosConfig(file.options);
   if (omniPaxos.pid !== pid) throwPidMismatch(file.document, pid, omniPaxos.pid);
   const { listen, advertise, httpListen } = server;
+  const featureValues = settingsOfFeatures(features).map(({ name, defaultValue }) => {
+    // A switch that is set to its default counts as absent, as `count_downtime` does.
+    const isUnset = typeof defaultValue === 'boolean' && file.server[name] === defaultValue;
+    return [name, isUnset ? undefined : file.server[name]] as const;
+  });
+  // The digest depends on the order of these fields.
   const settings = {
     tickMs: server.tickMs ?? TICK_MS,
     segmentBytes: server.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
     sync: server.sync ?? 'always',
     network: listen === undefined ? undefined : parseNetwork(listen, advertise),
     http: httpListen === undefined ? undefined : parseHttpAddress(httpListen),
-    showsQueueNames: server.queueNames === true || undefined,
-    redisWorkLimit: server.redisWorkLimit,
+    ...Object.fromEntries(featureValues),
     keptLogBytes: server.keepForArchiveBytes,
     keepForUndoMs: server.keepForUndoMs,
     keepForUndoBytes: server.keepForUndoBytes,

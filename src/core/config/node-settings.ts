@@ -1,11 +1,7 @@
 /** Lists every setting of a node under the key and table of its file, with the defaults filled in. */
 
 import { formatEndpoint, tcpEndpoint } from '../base/endpoint.ts';
-import {
-  DEFAULT_KEEP_FOR_UNDO_MS,
-  DEFAULT_KEPT_LOG_BYTES,
-  DEFAULT_REDIS_WORK_LIMIT,
-} from '../base/limits.ts';
+import { DEFAULT_KEEP_FOR_UNDO_MS, DEFAULT_KEPT_LOG_BYTES } from '../base/limits.ts';
 import {
   NESTED_TABLES,
   PROTOCOL_FIELDS,
@@ -13,8 +9,9 @@ import {
   tablesOfField,
 } from '../log/config/config-fields.ts';
 import type { OmniPaxosConfigOptions } from '../log/config/config-options.ts';
+import { settingOf } from './feature-setting.ts';
 import { loadNodeConfig, type LoadNodeConfigOptions, type NodeConfig } from './node-config.ts';
-import { serverFields, type ServerOptions } from './server-settings.ts';
+import { serverFields, settingsOfFeatures, type ServerOptions } from './server-settings.ts';
 import { readTomlDocument } from '../base/settings/toml-document.ts';
 
 export type SettingValue =
@@ -36,16 +33,20 @@ type Option = keyof OmniPaxosConfigOptions | keyof ServerOptions | 'nodes';
 
 /** The settings are ordered by table. Throws as `loadNodeConfig` does. */
 export function listNodeSettings(options: LoadNodeConfigOptions): readonly Setting[] {
-  const { fileSystem, layout, pid } = options;
-  const values = valuesOf(loadNodeConfig(options));
+  const { fileSystem, layout, pid, features } = options;
+  const config = loadNodeConfig(options);
+  const values: Record<string, SettingValue | undefined> = valuesOf(config);
+  for (const setting of settingsOfFeatures(features)) {
+    values[setting.name] = settingOf(config, setting);
+  }
   const { root } = readTomlDocument({ fileSystem, path: layout.nodeConfigFile(pid) });
   const style = NESTED_TABLES.some((table) => root.has(table)) ? 'nested' : 'flat';
-  const fields = [...PROTOCOL_FIELDS, ...serverFields().fields];
+  const fields = [...PROTOCOL_FIELDS, ...serverFields(features).fields];
   const settings = fields.flatMap((field) => {
     // A key that has two places is shown where the file has it, or else where `init` writes it.
     const table = root.has(field.key) ? '' : tablesOfField(field, style).at(-1);
     if (table === undefined) return [];
-    return { table, key: field.key, value: values[field.option as Option] };
+    return { table, key: field.key, value: values[field.option] };
   });
   return ['', ...tablesOf(fields, style)].flatMap((table) =>
     settings.filter((setting) => setting.table === table),
@@ -83,7 +84,5 @@ function valuesOf(config: NodeConfig): Record<Option, SettingValue | undefined> 
     advertise: network && formatEndpoint(network.advertise),
     zone: config.zone,
     httpListen: http && formatEndpoint(tcpEndpoint(http.host, http.port)),
-    queueNames: config.showsQueueNames ?? false,
-    redisWorkLimit: config.redisWorkLimit ?? DEFAULT_REDIS_WORK_LIMIT,
   };
 }

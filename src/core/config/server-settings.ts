@@ -5,18 +5,18 @@
 
 import * as z from 'zod/mini';
 
-import {
-  MAX_KEEP_FOR_UNDO_MS,
-  MAX_REDIS_WORK_LIMIT,
-  MAX_SEGMENT_BYTES,
-  MIN_SEGMENT_BYTES,
-  REDIS_TRIAL_WORK,
-} from '../base/limits.ts';
-import { SWITCH, textWhere, whole } from '../base/settings/setting.ts';
+import { MAX_KEEP_FOR_UNDO_MS, MAX_SEGMENT_BYTES, MIN_SEGMENT_BYTES } from '../base/limits.ts';
+import * as rules from '../base/settings/setting.ts';
 import { ALLOWED_ZONE, isZoneName } from '../base/zones.ts';
-import { fieldsOf, type NodeSettings } from '../log/config/config-fields.ts';
+import {
+  fieldsOf,
+  PROTOCOL_FIELDS,
+  tablesOf,
+  type NodeSettings,
+} from '../log/config/config-fields.ts';
 import type { ServerFields } from '../log/config/config-file.ts';
 import { problemsOf, schemaOf } from '../log/config/config-schema.ts';
+import type { FeatureSetting, FeatureWithSettings } from './feature-setting.ts';
 import { ALLOWED_HTTP_ADDRESS, parseHttpAddress } from './http-address.ts';
 import { readNetwork } from './network-config.ts';
 
@@ -30,13 +30,12 @@ export interface ServerOptions {
   readonly keepForUndoBytes?: number | undefined;
   readonly allowNetworkDisk?: boolean | undefined;
   readonly httpListen?: string | undefined;
-  readonly queueNames?: boolean | undefined;
   readonly listen?: string | undefined;
   readonly advertise?: string | undefined;
   readonly zone?: string | undefined;
-  readonly redisWorkLimit?: number | undefined;
 }
 
+const { SWITCH, textWhere, whole } = rules;
 const BYTES = whole(0, undefined, 'bytes');
 /** `checkNetwork` checks `listen` and `advertise` together. */
 const ADDRESS = textWhere('"HOST", "HOST:PORT" or "[IPV6]:PORT"');
@@ -72,16 +71,33 @@ const SERVER_SETTINGS: NodeSettings<ServerOptions> = {
     ...serverKey('http', 'listen'),
     ...textWhere(ALLOWED_HTTP_ADDRESS, (text) => parseHttpAddress(text) !== undefined),
   },
-  queueNames: { ...serverKey('http', 'queue_names'), ...SWITCH },
-  redisWorkLimit: {
-    ...serverKey('redis', 'work_limit'),
-    ...whole(REDIS_TRIAL_WORK, MAX_REDIS_WORK_LIMIT),
-  },
 };
 
-export function serverFields(): ServerFields {
-  const schema = schemaOf(SERVER_SETTINGS).check(z.superRefine(checkNetwork));
-  return { fields: fieldsOf(SERVER_SETTINGS), check: (options) => problemsOf(schema, options) };
+/**
+ * Returns the features' settings, with those in the core's tables first. A digest depends on this
+ * order, so the lists of features must otherwise keep theirs.
+ */
+export function settingsOfFeatures(
+  features: readonly FeatureWithSettings[],
+): readonly FeatureSetting[] {
+  const coreTables = tablesOf([...PROTOCOL_FIELDS, ...fieldsOf(SERVER_SETTINGS)], 'flat');
+  const rankOf = ({ table }: FeatureSetting) => (coreTables.includes(table) ? 0 : 1);
+  return features.flatMap(({ settings = [] }) => settings).sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** The option of a feature's setting is its `name`. */
+export function serverFields(features: readonly FeatureWithSettings[]): ServerFields {
+  const rows: NodeSettings<ServerOptions> = {
+    ...SERVER_SETTINGS,
+    ...Object.fromEntries(
+      settingsOfFeatures(features).map((setting) => [
+        setting.name,
+        { ...serverKey(setting.table, setting.key), ...setting.rule(rules) },
+      ]),
+    ),
+  };
+  const schema = schemaOf(rows).check(z.superRefine(checkNetwork));
+  return { fields: fieldsOf(rows), check: (options) => problemsOf(schema, options) };
 }
 
 function checkNetwork({ listen, advertise }: ServerOptions, context: z.core.$RefinementCtx): void {

@@ -23,6 +23,7 @@ import {
 } from '../base/limits.ts';
 import { packagePath } from '../base/package-path.ts';
 import type { FileSystem } from '../base/platform/ports/index.ts';
+import { givenValueOf, type FeatureWithSettings } from './feature-setting.ts';
 import type { NetworkConfig } from './network-config.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { Placement } from './placement.ts';
@@ -31,12 +32,13 @@ const PLACEHOLDER = /\{\{([a-z_]+)\}\}/g;
 
 export interface RenderNodeFileOptions {
   readonly fileSystem: FileSystem;
+  readonly features: readonly FeatureWithSettings[];
   readonly pid: number;
   /** The ids of all nodes, including this one. */
   readonly pids: readonly number[];
   /** The storage settings that differ from the defaults. */
   readonly storage?: StorageSettings | undefined;
-  /** Another node of the cluster, whose timing, batch and storage settings are copied. */
+  /** Another node of the cluster, whose timing, batch, storage and feature settings are copied. */
   readonly like?: NodeConfig | undefined;
   /** The timeouts of the other nodes, if none of them is on this host. */
   readonly timing?: Timing | undefined;
@@ -59,6 +61,27 @@ export interface StorageSettings {
 }
 
 export function renderNodeFile(options: RenderNodeFileOptions): string {
+  const sections = renderCoreSettings(options)
+    .trimEnd()
+    .split(/\n\n(?=\[)/);
+  const indexOf = (table: string) => sections.findIndex((text) => text.startsWith(`[${table}]`));
+  // A feature's setting goes to the end of its table, and a new table before [network].
+  for (const setting of options.features.flatMap(({ settings = [] }) => settings)) {
+    const { table, key, comment, defaultValue } = setting;
+    const value = options.like && givenValueOf(options.like, setting);
+    const line = `${key} = ${JSON.stringify(value ?? defaultValue)}`;
+    const lines = [
+      ...comment.map((text) => `# ${text}`),
+      value === undefined ? `# ${line}` : line,
+    ].join('\n');
+    const at = indexOf(table);
+    if (at === -1) sections.splice(indexOf('network'), 0, `[${table}]\n${lines}`);
+    else sections[at] += `\n\n${lines}`;
+  }
+  return `${sections.join('\n\n')}\n`;
+}
+
+function renderCoreSettings(options: RenderNodeFileOptions): string {
   const { sync, segmentBytes, keepForUndoBytes } = options.storage ?? {};
   const { zone, leaderPriority } = options.placement ?? {};
   const settings: Readonly<Record<string, string | undefined>> = {
@@ -86,7 +109,7 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
  * `logger_file_path`, `flexible_quorum` and `buffer_size` are never copied.
  */
 function settingsOf(config: NodeConfig) {
-  const { omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed, redisWorkLimit } = config;
+  const { omniPaxos, tickMs, segmentBytes, sync, isNetworkDiskAllowed } = config;
   const { electionTickTimeout, resendMessageTickTimeout, flushBatchTickTimeout, batchSize } =
     omniPaxos;
   return {
@@ -104,8 +127,6 @@ function settingsOf(config: NodeConfig) {
     keep_for_archive_bytes: config.keptLogBytes?.toString(),
     keep_for_undo_ms: config.keepForUndoMs?.toString(),
     keep_for_undo_bytes: config.keepForUndoBytes?.toString(),
-    queue_names: config.showsQueueNames?.toString(),
-    work_limit: redisWorkLimit?.toString(),
   };
 }
 

@@ -17,6 +17,7 @@ import * as acceptedClient from '../../../src/core/transport/accepted-client.ts'
 import * as healthServer from '../../../src/features/hosts/port/health-server.ts';
 import * as access from '../../../src/core/store/kv/model/access.ts';
 import * as validate from '../../../src/core/store/kv/model/validate.ts';
+import * as queues from '../../../src/features/queues/settings.ts';
 import * as matcher from '../../../src/features/redis/lua/library/matcher.ts';
 import * as luaArguments from '../../../src/features/redis/lua/runtime/arguments.ts';
 import * as lexer from '../../../src/features/redis/lua/syntax/lexer.ts';
@@ -586,7 +587,7 @@ export const INTERNAL_LIMITS: Readonly<Record<string, Table>> = {
     ],
     [
       'Job queues in the metrics',
-      `${count(limits.MAX_WATCHED_QUEUES)}, of which \`queue_names\` names ${count(limits.MAX_NAMED_QUEUES)}`,
+      `${count(queues.MAX_WATCHED_QUEUES)}, of which ${count(queues.MAX_NAMED_QUEUES)} can be named`,
       'Further queues are neither counted nor checked for progress',
     ],
     [

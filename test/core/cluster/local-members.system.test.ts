@@ -56,7 +56,7 @@ describe('a node that is created for a running cluster', () => {
       writeFileSync(file, text);
     }
     createNode(cluster, { pid: 4, members: [1, 2, 3] });
-    const made = loadNodeConfig({ fileSystem, layout, pid: 4 });
+    const made = loadNodeConfig({ fileSystem, layout, features: CLUSTER_FEATURES, pid: 4 });
     expect(made).toMatchObject({ tickMs: 20, sync: 'never' });
     expect(made.omniPaxos.peers).toEqual([1, 2, 3]);
   });

@@ -47,7 +47,7 @@ function diskWith(bytes: Uint8Array): FileSystem {
 
 function optionsIn(bytes: Uint8Array): unknown {
   const file = { fileSystem: diskWith(bytes), path: 'node1.toml' };
-  const { options, server } = readConfigFile(file, serverFields());
+  const { options, server } = readConfigFile(file, serverFields([]));
   return { options, server };
 }
 

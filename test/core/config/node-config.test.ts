@@ -13,7 +13,9 @@ import { OmniPaxosConfig } from '../../../src/omnipaxos-config.ts';
 import type { PlacementFlags } from '../../../src/core/config/placement.ts';
 import { renderClusterFile, renderNodeFile } from '../../../src/core/config/templates.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
+const features = CLUSTER_FEATURES;
 let directory: string;
 let layout: ClusterLayout;
 
@@ -32,12 +34,12 @@ function writeNode(text: string): void {
 }
 
 function load(): NodeConfig {
-  return loadNodeConfig({ fileSystem, layout, pid: 2 });
+  return loadNodeConfig({ fileSystem, features, layout, pid: 2 });
 }
 
 const fieldsOf = (config: OmniPaxosConfig): OmniPaxosConfig => Object.assign({}, config);
 
-const rendered = () => renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3] });
+const rendered = () => renderNodeFile({ fileSystem, features, pid: 2, pids: [1, 2, 3] });
 
 describe('config/nodeN.toml', () => {
   it('Z4: begins with the four keys of the seed, and loads as it is rendered', () => {
@@ -61,7 +63,7 @@ describe('config/nodeN.toml', () => {
     writeNode(withValue('false'));
     const like = load();
     expect(like.countsDowntime).toBe(false);
-    expect(renderNodeFile({ fileSystem, pid: 4, pids: [4], like })).toMatch(
+    expect(renderNodeFile({ fileSystem, features, pid: 4, pids: [4], like })).toMatch(
       /^count_downtime = false/m,
     );
     writeNode(withValue('"no"'));
@@ -70,7 +72,7 @@ describe('config/nodeN.toml', () => {
 
   it('keeps the zone and the priority of a new node, and takes an empty zone for none', () => {
     const placement = { zone: 'eu-central-1a', leaderPriority: 7 };
-    writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], placement }));
+    writeNode(renderNodeFile({ fileSystem, features, pid: 2, pids: [1, 2, 3], placement }));
     expect(load()).toMatchObject({ zone: 'eu-central-1a', omniPaxos: { leaderPriority: 7 } });
     writeNode(rendered());
     const { digest } = load();
@@ -87,7 +89,7 @@ describe('config/nodeN.toml', () => {
     writeNode(rendered().replace('# zone = "fra"', 'zone = "fra"'));
     const { digest } = load();
     const placed = (placement: PlacementFlags) => {
-      const config = loadNodeConfig({ fileSystem, layout, pid: 2, placement });
+      const config = loadNodeConfig({ fileSystem, features, layout, pid: 2, placement });
       expect(config.digest).toBe(digest);
       return [config.zone, config.omniPaxos.leaderPriority];
     };
@@ -122,7 +124,7 @@ describe('config/nodeN.toml', () => {
       parseNetwork('[::]:7001', 'db1'),
       parseNetwork('a:7000', undefined),
     ]);
-    writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], network }));
+    writeNode(renderNodeFile({ fileSystem, features, pid: 2, pids: [1, 2, 3], network }));
     expect([local.network, load().network]).toEqual([
       undefined,
       parseNetwork('[::]:7002', 'db1:7002'),
@@ -158,7 +160,7 @@ describe('config/nodeN.toml', () => {
 
   it('can be rendered with storage settings instead of their defaults', () => {
     const storage = { sync: 'never', segmentBytes: 256 * 1024 } as const;
-    writeNode(renderNodeFile({ fileSystem, pid: 2, pids: [1, 2, 3], storage }));
+    writeNode(renderNodeFile({ fileSystem, features, pid: 2, pids: [1, 2, 3], storage }));
     expect(load()).toMatchObject(storage);
     writeNode(rendered());
     expect(load()).toMatchObject({ sync: 'always', segmentBytes: 8 * 1024 * 1024 });

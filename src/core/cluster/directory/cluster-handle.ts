@@ -11,6 +11,7 @@ import type { Credentials } from '../../transport/credentials.ts';
 import type { FileSystem } from '../../base/platform/ports/index.ts';
 import type { ProcessIdentity } from '../../base/platform/ports/processes.ts';
 import type { ClusterLayout } from '../../config/cluster-layout.ts';
+import type { FeatureWithSettings } from '../../config/feature-setting.ts';
 import type { FileRule } from './file-proofs.ts';
 
 /** The parts of the process's environment that affect a cluster. */
@@ -65,7 +66,7 @@ export interface RemoteCluster {
 
 export type ClusterLocation = Cluster | RemoteCluster;
 
-export interface ClusterFeature {
+export interface ClusterFeature extends FeatureWithSettings {
   /** The feature's files. No command removes, moves or replaces a file that has no rule (S15). */
   readonly files?: readonly FileRule[];
   /** The process that the feature runs beside the nodes. */

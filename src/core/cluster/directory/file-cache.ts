@@ -42,9 +42,8 @@ export async function nodeConfigOf(
   cluster: Cluster,
   pid: number,
 ): Promise<Pick<NodeConfig, 'omniPaxos' | 'digest' | 'zone' | 'network' | 'http'>> {
-  const { fileSystem, layout } = cluster;
   const { loadNodeConfig } = await import('../../config/node-config.ts');
-  return untilChanged(cluster, layout.nodeConfigFile(pid), () => {
-    return loadNodeConfig({ fileSystem, layout, pid });
-  });
+  return untilChanged(cluster, cluster.layout.nodeConfigFile(pid), () =>
+    loadNodeConfig({ ...cluster, pid }),
+  );
 }

@@ -24,7 +24,7 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
   const { fileSystem, layout, pids } = cluster;
   const { loadNodeConfig } = await import('../../config/node-config.ts');
   const { readMembershipFile, membershipRefusal } = await import('../../log/storage/index.ts');
-  const attempts = pids.map((pid) => attempt(() => loadNodeConfig({ fileSystem, layout, pid })));
+  const attempts = pids.map((pid) => attempt(() => loadNodeConfig({ ...cluster, pid })));
   const written = pids.map((pid) => {
     const stored = attempt(() => readMembershipFile(fileSystem, layout.nodeDataDirectory(pid)));
     // Another node's data is rejected later, when its IDENTITY file is checked on opening.

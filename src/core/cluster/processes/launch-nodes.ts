@@ -100,11 +100,7 @@ async function launchOne(
       : (fileErrors.get(pid) ?? dataError(cluster, pid));
   if (error !== undefined) return { kind: 'refused', pid, error };
   const { loadNodeConfig } = await import('../../config/node-config.ts');
-  const { loggerFile } = loadNodeConfig({
-    fileSystem: cluster.fileSystem,
-    layout: cluster.layout,
-    pid,
-  });
+  const { loggerFile } = loadNodeConfig({ ...cluster, pid });
   try {
     createLogFile(cluster, loggerFile);
   } catch (cause) {

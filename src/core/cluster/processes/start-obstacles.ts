@@ -110,7 +110,7 @@ async function requireFiles(
   const { fileSystem, layout, clusterId } = cluster;
   const { checkDirectory, readIdentity, verifyLog } = await import('../../log/storage/index.ts');
   const { loadNodeConfig } = await import('../../config/node-config.ts');
-  const config = loadNodeConfig({ fileSystem, layout, pid });
+  const config = loadNodeConfig({ ...cluster, pid });
   const path = layout.nodeDataDirectory(pid);
   requireWritable(config.loggerFile);
   const disk = config.isNetworkDiskAllowed ? undefined : machine.networkDiskOf(path);

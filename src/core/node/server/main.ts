@@ -169,7 +169,7 @@ async function run(features: readonly NodeFeature[]): Promise<void> {
   runDirectory.recordSupervision(supervision);
   checkProcess();
   const { clusterId, seeds = [] } = readClusterConfig({ fileSystem, path: layout.clusterFile });
-  const config = loadNodeConfig({ fileSystem, layout, pid, placement: args.placement });
+  const config = loadNodeConfig({ fileSystem, layout, features, pid, placement: args.placement });
   logger = new FileLogger({
     path: layout.localPath(config.loggerFile),
     base: { node: pid },

@@ -10,6 +10,7 @@ import type { Replacer } from '../../base/live-node.ts';
 import type { SyncObserver } from '../../base/platform/node/measured-sync-pace.ts';
 import type { Logger } from '../../base/platform/ports/index.ts';
 import type { ClusterLayout } from '../../config/cluster-layout.ts';
+import type { FeatureWithSettings } from '../../config/feature-setting.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { ProtocolEvent } from '../../log/omnipaxos/omnipaxos.ts';
 import type { PersistentStorage } from '../../log/storage/index.ts';
@@ -29,7 +30,7 @@ import type { RecentEvents } from './recent-events.ts';
 import type { RequestMeter } from './request-meter.ts';
 import type { RunDirectory } from './run-directory.ts';
 
-export interface NodeFeature<Part extends NodePart = NodePart> {
+export interface NodeFeature<Part extends NodePart = NodePart> extends FeatureWithSettings {
   /** Called before the node opens its data. Throws if the node must not start. */
   beforeOpen?(setup: NodeSetup): void;
   /** At most one feature has this. The replica calls it to execute Redis commands. */

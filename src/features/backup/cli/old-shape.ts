@@ -20,9 +20,8 @@ export function shapeIn(directory: string, features: readonly ClusterFeature[]):
   const nodeCount = Math.min(cluster.pids.length, MAX_INIT_NODES);
   // The addresses in a copy belong to its original.
   if (identifyCluster(cluster).copy !== undefined) return { nodeCount };
-  const { fileSystem, layout } = cluster;
   const networks = cluster.pids.flatMap(
-    (pid) => attempt(() => loadNodeConfig({ fileSystem, layout, pid }).network) ?? [],
+    (pid) => attempt(() => loadNodeConfig({ ...cluster, pid }).network) ?? [],
   );
   return { nodeCount, network: networks.toSorted((a, b) => a.listen.port - b.listen.port)[0] };
 }

@@ -72,7 +72,12 @@ export async function replaceNodes(
   for (const [at, { like, network }] of nodes.entries()) {
     if (like === undefined) continue;
     const node = { pid: pids[at]!, pids, network, like, http: like.http };
-    const text = renderNodeFile({ fileSystem, ...node, placement: placementOf(like) });
+    const text = renderNodeFile({
+      fileSystem,
+      features: hold.features,
+      ...node,
+      placement: placementOf(like),
+    });
     writeFileAtomically(fileSystem, hold.staged.nodeConfigFile(node.pid), Buffer.from(text));
   }
   const record = {

@@ -345,7 +345,7 @@ async function configuredHttp({
   const { loadNodeConfig } = await import('../../../core/config/node-config.ts');
   try {
     const { layout, pids } = findCluster({ directory, features });
-    return loadNodeConfig({ fileSystem, layout, pid: pids[0]! }).http;
+    return loadNodeConfig({ fileSystem, layout, features, pid: pids[0]! }).http;
   } catch {
     // The files are being swapped, which takes only a moment.
     return undefined;

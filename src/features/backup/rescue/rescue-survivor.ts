@@ -301,11 +301,11 @@ export class SurvivorRescue {
 
   /** The directory gets a new node for each member that it had, whether or not its data is left. */
   #newNodes(): Replacement['nodes'] {
-    const { fileSystem, layout, pids } = this.#cluster;
+    const { pids } = this.#cluster;
     const { network } = this.#options;
     const members = pids.filter((pid) => this.#seen.membership.members.includes(pid));
     return (members.length > 0 ? members : pids).slice(0, MAX_INIT_NODES).map((pid, at) => {
-      const like = loadNodeConfig({ fileSystem, layout, pid });
+      const like = loadNodeConfig({ ...this.#cluster, pid });
       return { like, network: network ? withPortOffset(network, at) : like.network };
     });
   }

@@ -32,7 +32,7 @@ export function followMove(cluster: Cluster, given: CommandLine): void {
   const { fileSystem, layout } = cluster;
   const [pid, ...others] = cluster.pids;
   if (pid === undefined || others.length > 0) return;
-  const { network: stored } = loadNodeConfig({ fileSystem, layout, pid });
+  const { network: stored } = loadNodeConfig({ ...cluster, pid });
   const nodes = readAddressesFile(fileSystem, layout.addressesFile(pid))?.nodes ?? [];
   const known = nodes.flatMap(({ address, standing }) =>
     standing === 'member' ? (address ?? []) : [],

@@ -179,7 +179,7 @@ export async function rejoinIfPassedOver(cluster: Cluster): Promise<JoinReport |
   const path = layout.invitationFile(pid);
   if (!existsSync(path)) return undefined;
   const { loadNodeConfig } = await import('../../../core/config/node-config.ts');
-  const config = loadNodeConfig({ fileSystem, layout, pid });
+  const config = loadNodeConfig({ ...cluster, pid });
   const { network } = config;
   const placement = placementOf(config);
   const invitation = reading(path, () => readFileSync(path, 'utf8'));
@@ -298,7 +298,7 @@ async function install(
     const pids = [...peers, pid];
     writeText(
       layout.nodeConfigFile(pid),
-      renderNodeFile({ fileSystem, pid, pids, network, timing, placement, like, http: like?.http }),
+      renderNodeFile({ ...cluster, pid, pids, network, timing, placement, like, http: like?.http }),
     );
     writeText(layout.clusterFile, renderClusterFile({ fileSystem, clusterId, seeds }));
     renewIdentity(cluster, { directories: [] });

@@ -105,7 +105,7 @@ export async function replaceIfDamaged(options: ReplaceDamagedOptions): Promise<
     if (options.reportedDamage === undefined) return;
     throw new OmnikvError('OMNIKV_CORRUPT_DATA', options.reportedDamage);
   }
-  const config = loadNodeConfig({ fileSystem, layout, pid });
+  const config = loadNodeConfig({ ...cluster, pid });
   const own = { clusterId, pid, address: formatEndpoint(options.network.advertise) };
   const { network } = config;
   // The start reports the volume of another node.

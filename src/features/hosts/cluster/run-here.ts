@@ -152,11 +152,7 @@ function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number 
 /** The file decides where a node listens, so a volume of another node must not go unnoticed. */
 async function requireAddress(cluster: Cluster, pid: number, address: string): Promise<void> {
   const { loadNodeConfig } = await import('../../../core/config/node-config.ts');
-  const { network } = loadNodeConfig({
-    fileSystem: cluster.fileSystem,
-    layout: cluster.layout,
-    pid,
-  });
+  const { network } = loadNodeConfig({ ...cluster, pid });
   const configured = network && formatEndpoint(network.advertise);
   if (configured === address) return;
   const message = `config/node${pid}.toml gives the node ${configured ?? 'no address'}, but its entry in --members is ${address}`;

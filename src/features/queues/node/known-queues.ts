@@ -1,7 +1,8 @@
 /** Finds the job queues of the applied state, and notes from which of them the workers take jobs. */
 
 import { copyOf, type ByteString } from '../../../core/base/codec/byte-string.ts';
-import { MAX_KEY_BYTES, MAX_WATCHED_QUEUES } from '../../../core/base/limits.ts';
+import { MAX_KEY_BYTES } from '../../../core/base/limits.ts';
+import { MAX_WATCHED_QUEUES } from '../settings.ts';
 import {
   addQueue,
   keysOfQueue,

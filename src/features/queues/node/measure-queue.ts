@@ -1,7 +1,7 @@
 /** Counts the jobs of one queue, and finds out whether its workers are in trouble. */
 
 import type { ByteString } from '../../../core/base/codec/byte-string.ts';
-import { QUEUE_STUCK_MS } from '../../../core/base/limits.ts';
+import { QUEUE_STUCK_MS } from '../settings.ts';
 import {
   backlogOf,
   countJobs,

@@ -1,7 +1,7 @@
 /** The series of the job queues. Each queue counts in one series of a metric, so any sum is right. */
 
 import { textOfBytes } from '../../../core/base/codec/byte-string.ts';
-import { MAX_NAMED_QUEUES, QUEUE_STUCK_MS } from '../../../core/base/limits.ts';
+import { MAX_NAMED_QUEUES, QUEUE_STUCK_MS } from '../settings.ts';
 import { printable } from '../../../core/base/text.ts';
 import { backlogOf } from '../job-queues/index.ts';
 import type { Exposition, Labels } from '../../../core/node/server/exposition.ts';

@@ -3,8 +3,10 @@
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
 import type { NodeContext, NodePart } from '../../../core/node/server/node-feature.ts';
+import { settingOf } from '../../../core/config/feature-setting.ts';
 import type { RedisPart } from '../../redis/node/redis-part.ts';
 import { QueueWatch } from './queue-watch.ts';
+import { QUEUE_NAMES } from '../settings.ts';
 
 export function queuesPart(node: NodeContext, { expectations }: RedisPart): NodePart {
   const { config, stateMachine, replica, logger } = node;
@@ -13,7 +15,7 @@ export function queuesPart(node: NodeContext, { expectations }: RedisPart): Node
     isServing: () => replica.status().isServing && !replica.isLoading,
     watchCommands: (listener) => replica.watchCommands(listener),
     expectations,
-    showsNames: config.showsQueueNames === true,
+    showsNames: settingOf(config, QUEUE_NAMES),
     clock: nodeClock,
     wallMs: () => Date.now(),
     scheduler: nodeScheduler,

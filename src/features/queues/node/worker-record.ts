@@ -6,7 +6,7 @@
  */
 
 import type { ByteString } from '../../../core/base/codec/byte-string.ts';
-import { MAX_WATCHED_QUEUES } from '../../../core/base/limits.ts';
+import { MAX_WATCHED_QUEUES } from '../settings.ts';
 import { Digest } from '../../../core/store/kv/digest.ts';
 
 /** An application can pop from any number of lists that are no queues, so these must not displace a queue. */

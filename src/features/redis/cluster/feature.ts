@@ -3,10 +3,12 @@
 import type { Addition, ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';
 import { writeFileAtomically } from '../../../core/cluster/directory/cluster-files.ts';
 import { localDirectoryOf, isRemote } from '../../../core/cluster/directory/find-cluster.ts';
+import { REDIS_SETTINGS } from '../settings.ts';
 import { GATEWAY_FILES, requireGatewayNames } from './gateway-files.ts';
 import { findGateway, isGatewayConfigured } from './gateway-record.ts';
 
 export const redisClusterFeature: ClusterFeature = {
+  settings: REDIS_SETTINGS,
   files: GATEWAY_FILES,
   companion: {
     find: findGateway,

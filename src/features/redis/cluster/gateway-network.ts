@@ -94,9 +94,9 @@ function certificateFiles({
   return files;
 }
 
-function advertisedHosts({ fileSystem, layout, pids }: Cluster): readonly string[] {
-  return pids.flatMap(
-    (pid) => loadNodeConfig({ fileSystem, layout, pid }).network?.advertise.host ?? [],
+function advertisedHosts(cluster: Cluster): readonly string[] {
+  return cluster.pids.flatMap(
+    (pid) => loadNodeConfig({ ...cluster, pid }).network?.advertise.host ?? [],
   );
 }
 

@@ -15,6 +15,7 @@ import type {
 import { expectationOf, expectsGateway } from '../../../core/store/kv/expectations.ts';
 import { policiesOf } from '../../../core/store/kv/redis/eviction.ts';
 import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
+import { settingOf } from '../../../core/config/feature-setting.ts';
 import { OwnRequests } from '../../hosts/access/own-requests.ts';
 import { RedisService } from '../replica/redis-service.ts';
 import { ExpectationWriter } from './expectation-writer.ts';
@@ -22,9 +23,11 @@ import { writeGatewayMetrics } from './gateway-health.ts';
 import { GatewayWatch } from './gateway-watch.ts';
 import { ReportedGateways } from './reported-gateways.ts';
 import { TrafficReports } from './traffic-reports.ts';
+import { WORK_LIMIT } from '../settings.ts';
 
 export function redisPort({ config }: NodeSetup): ReplicaOptions['redis'] {
-  return (context) => new RedisService(context, { workLimit: config.redisWorkLimit, scrypt });
+  const workLimit = settingOf(config, WORK_LIMIT);
+  return (context) => new RedisService(context, { workLimit, scrypt });
 }
 
 export class RedisPart implements NodePart {

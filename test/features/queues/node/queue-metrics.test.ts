@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { MAX_NAMED_QUEUES } from '../../../../src/core/base/limits.ts';
+import { MAX_NAMED_QUEUES } from '../../../../src/features/queues/settings.ts';
 import { expectationOf, EXPECTATIONS } from '../../../../src/core/store/kv/expectations.ts';
 import { HIDDEN } from '../../../../src/features/redis/engine/batch/hidden-commands.ts';
 import { ALL_RIGHTS } from '../../../../src/features/redis/engine/model/rights.ts';

@@ -5,9 +5,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { OmniPaxosConfig } from '../../../../../src/core/log/library/omnipaxos.ts';
 import { MemoryStorage } from '../../../../../src/core/log/storage/index.ts';
+
+const SILENT = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
 
 const NESTED = `
 [cluster_config]
@@ -68,6 +70,7 @@ test.each([
       loggerFilePath: 'logs/paxos_1.log',
       leaderPriority: 2,
     });
-    expect(config.build(new MemoryStorage<string>()).status().pid).toBe(1);
+    // With a logger, the server does not create the file at logger_file_path.
+    expect(config.build(new MemoryStorage<string>(), { logger: SILENT }).status().pid).toBe(1);
   },
 );
