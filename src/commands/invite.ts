@@ -9,12 +9,10 @@ import type { DirectoryFlags } from '../cli/base/cluster-command.ts';
 import { addressBookOf, type ReachedCluster } from '../core/cluster/index.ts';
 import { renderInvitation } from '../features/hosts/cli/render-access.ts';
 import { warnIfRetiringEnds } from '../features/hosts/cli/render-retiring.ts';
-import {
-  readRetiring,
-  createInvitation,
-  describeReplacedHost,
-  hostsOf,
-} from '../core/admin/index.ts';
+import { readRetiring } from '../features/hosts/admin/retiring.ts';
+import { createInvitation } from '../features/hosts/admin/access.ts';
+import { describeReplacedHost } from '../features/hosts/admin/replaced-host.ts';
+import { hostsOf } from '../core/admin/index.ts';
 import { CLIENT_ROLES } from '../core/base/identity.ts';
 import type { Offer } from '../core/store/kv/model/access.ts';
 import { DEFAULT_INVITATION_MS, MAX_PID } from '../core/base/limits.ts';

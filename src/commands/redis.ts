@@ -7,7 +7,7 @@ import { portFlag } from '../cli/base/flags.ts';
 import { gatewayConfigOf } from '../features/redis/cli/gateway-config.ts';
 import { gatewayFlags } from '../features/redis/cli/gateway-flags.ts';
 import { describeAddress } from '../features/redis/cli/redis-gateway.ts';
-import { forgetGateways } from '../features/redis/client/forget-gateways.ts';
+import { forgetGateways } from '../features/redis/admin/forget-gateways.ts';
 import {
   isGatewayConfigured,
   type GatewayAddress,

@@ -1,6 +1,6 @@
 /** Watches the archiver of `--backup` as a user does, through `status --json`. */
 
-import type { BackupOverview } from '../../src/core/admin/status/backup-overview.ts';
+import type { BackupOverview } from '../../src/features/backup/admin/backup-overview.ts';
 import type { TempCluster } from './temp-cluster.ts';
 import { pace, until } from './until.ts';
 

@@ -7,7 +7,10 @@ import { findingsOf, type Finding } from '../../src/features/monitor/findings/fi
 import { sentenceOn } from '../../src/features/monitor/findings/status-json.ts';
 import type { ClusterStatus, NodeView } from '../../src/core/admin/status/cluster-status.ts';
 import type { NodeState } from '../../src/core/admin/nodes/managed-cluster.ts';
-import { overviewOf, type ClusterOverview } from '../../src/core/admin/status/cluster-overview.ts';
+import {
+  fullOverviewOf,
+  type FullOverview,
+} from '../../src/features/monitor/findings/full-overview.ts';
 import {
   CUT,
   NO_FAULT,
@@ -57,8 +60,8 @@ export interface Lab {
   readonly isOld?: boolean;
 }
 
-export function labPicture(lab: Lab): ClusterOverview {
-  return overviewOf(labStatus(lab));
+export function labPicture(lab: Lab): FullOverview {
+  return fullOverviewOf(labStatus(lab));
 }
 
 export function labFindings(lab: Lab): readonly Finding[] {

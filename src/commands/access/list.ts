@@ -1,7 +1,7 @@
 import { timeoutFlag } from '../../cli/base/flags.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
 import { renderAccess } from '../../features/hosts/cli/render-access.ts';
-import { listUsers } from '../../core/admin/index.ts';
+import { listUsers } from '../../features/hosts/admin/access.ts';
 
 export default class AccessList extends StoreCommand {
   static override readonly effect = 'reads';

@@ -2,7 +2,7 @@ import { string } from '@oclif/core/args';
 import { option } from '@oclif/core/flags';
 import { timeoutFlag } from '../../cli/base/flags.ts';
 import { StoreCommand } from '../../cli/operations/store-command.ts';
-import { revokeAccess, revokePassword } from '../../core/admin/index.ts';
+import { revokeAccess, revokePassword } from '../../features/hosts/admin/access.ts';
 
 export default class AccessRevoke extends StoreCommand {
   static override summary = "Revoke a client's credential, a Redis user or an invitation.";

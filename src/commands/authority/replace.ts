@@ -20,7 +20,8 @@ import { noteRetiringAfterSwitch } from '../../features/hosts/cli/render-retirin
 import { OmnikvError } from '../../core/base/errors.ts';
 import { workingDirectory } from '../../core/base/platform/surroundings.ts';
 import type { PublicAuthority } from '../../core/store/kv/model/authority.ts';
-import { collectStatus, readRetiring } from '../../core/admin/index.ts';
+import { collectStatus } from '../../core/admin/index.ts';
+import { readRetiring } from '../../features/hosts/admin/retiring.ts';
 import {
   readAuthorityOverview,
   type StepReport,

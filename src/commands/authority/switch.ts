@@ -16,7 +16,7 @@ import {
   switchBack,
   type StepReport,
 } from '../../features/hosts/admin/rotate-authority.ts';
-import { readRetiring } from '../../core/admin/index.ts';
+import { readRetiring } from '../../features/hosts/admin/retiring.ts';
 
 export default class AuthoritySwitch extends AuthorityCommand {
   static override summary = 'Use only the new authority, or go back to the old.';

@@ -4,14 +4,6 @@
  * This module reaches the nodes only through `ManagedCluster`, and prints nothing.
  */
 
-export {
-  createInvitation,
-  listUsers,
-  revokeAccess,
-  revokePassword,
-  stateOfInvitation,
-  type CreatedInvitation,
-} from './members/access.ts';
 export { describeFailures, findDeadNodes, withFailureRemedies } from './diagnosis/failures.ts';
 export { parseWaitCondition, waitFor } from './diagnosis/wait-for.ts';
 export { MAX_FAULT_DELAY_MS } from '../config/links-file.ts';
@@ -26,12 +18,6 @@ export {
   upgradeOf,
   type UpgradeOverview,
 } from './status/upgrade-overview.ts';
-export {
-  readRetiring,
-  retiringEndsFor,
-  retiringNodes,
-  type RetiringReports,
-} from './members/retiring.ts';
 export { moveLeader } from './members/move-leader.ts';
 export { whoRuns } from './nodes/current-members.ts';
 export { allPids, type ManagedCluster, type NodeState } from './nodes/managed-cluster.ts';
@@ -39,11 +25,7 @@ export { findMembers } from './nodes/remote-contact.ts';
 export { nodesWithHosts } from './nodes/host-names.ts';
 export { hostsOf, nodeNames, resolveNode } from './nodes/named-nodes.ts';
 export { resolveSelectors, type ResolveSelectorsOptions } from './nodes/selectors.ts';
-export { describeReplacedHost, type ReplacedHost } from './members/replaced-host.ts';
 export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.ts';
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.ts';
-export { watchCluster, type ClusterSample } from './status/watch-cluster.ts';
 export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.ts';
-export { archiveLines } from './status/archive-health.ts';
-export { backupNotes } from './status/backup-overview.ts';
 export { nodesThatAre } from './nodes/node-contact.ts';

@@ -7,7 +7,7 @@
 
 import type { ClusterEvent } from '../../features/monitor/events/cluster-events.ts';
 import type { Finding } from '../../features/monitor/findings/findings.ts';
-import type { ClusterOverview } from '../../core/admin/status/cluster-overview.ts';
+import type { FullOverview } from '../../features/monitor/findings/full-overview.ts';
 
 /** The result of one poll of the cluster. `omnikv top` and the page are both drawn from scenes. */
 export interface Scene {
@@ -15,7 +15,7 @@ export interface Scene {
   readonly seq: number;
   /** Unix time in milliseconds. */
   readonly atMs: number;
-  readonly picture: ClusterOverview;
+  readonly picture: FullOverview;
   /** Whether the cluster accepts writes. `changing` means that an election is under way. */
   readonly health: 'serving' | 'changing' | 'unavailable' | 'stopped';
   /** A one-sentence summary of the cluster's state. */

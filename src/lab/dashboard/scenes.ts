@@ -7,8 +7,8 @@
  */
 
 import { renderAll, type Audience } from '../../core/base/advice/index.ts';
-import { archiveErrors } from '../../core/admin/status/archive-health.ts';
-import { backupNotes } from '../../core/admin/status/backup-overview.ts';
+import { archiveErrors } from '../../features/backup/admin/archive-health.ts';
+import { backupNotes } from '../../features/backup/admin/backup-overview.ts';
 import {
   decidedPerSecond,
   eventsBetween,
@@ -16,7 +16,7 @@ import {
   historyAfter,
 } from '../../features/monitor/events/cluster-events.ts';
 import type { ClusterEvent } from '../../features/monitor/events/cluster-events.ts';
-import type { ClusterOverview } from '../../core/admin/status/cluster-overview.ts';
+import type { FullOverview } from '../../features/monitor/findings/full-overview.ts';
 import { describeEvent } from '../../features/monitor/events/describe-events.ts';
 import type { PastEvents } from '../../features/monitor/events/past-events.ts';
 import { diagnose } from '../../core/admin/diagnosis/diagnosis.ts';
@@ -46,7 +46,7 @@ export interface ScenesOptions {
 
 export interface Sample {
   readonly status: ClusterStatus;
-  readonly overview: ClusterOverview;
+  readonly overview: FullOverview;
   /** Milliseconds since the command started. */
   readonly atMs: number;
 }
@@ -65,7 +65,7 @@ const RATE_MS = 1_600;
 export class Scenes {
   readonly #options: ScenesOptions;
   #seq = 0;
-  #before: ClusterOverview | undefined;
+  #before: FullOverview | undefined;
   #history = NO_HISTORY;
   #samples: readonly { readonly atMs: number; readonly decidedIdx: number }[] = [];
   /** The time of the last sample in which the cluster had a working leader. */

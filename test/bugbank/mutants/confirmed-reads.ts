@@ -3,7 +3,7 @@
 import type * as Scenarios from '../../features/redis/gateway/read-scenarios.ts';
 import type { Load, Mutant } from '../mutant.ts';
 
-const READS = 'src/core/client/reads/confirmed-reads.ts';
+const READS = 'src/features/redis/client/confirmed-reads.ts';
 
 const scenariosOf = (load: Load) =>
   load<typeof Scenarios>('test/features/redis/gateway/read-scenarios.ts');

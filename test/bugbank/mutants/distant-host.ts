@@ -74,7 +74,7 @@ export const DISTANT_HOST_MUTANTS: readonly Mutant[] = [
     takenFrom: 'R14',
     edits: [
       {
-        file: 'src/core/client/archive-calls.ts',
+        file: 'src/features/backup/archive/archive-calls.ts',
         find: '{ isTransfer: true }',
         replace: '{}',
       },

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { statusNotes } from '../../../src/features/monitor/cli/render-status.ts';
-import { archiveLines } from '../../../src/core/admin/index.ts';
+import { archiveLines } from '../../../src/features/backup/admin/archive-health.ts';
 import { findingsOf } from '../../../src/features/monitor/findings/findings.ts';
 import { statusToJson } from '../../../src/features/monitor/findings/status-json.ts';
 import { overviewOf } from '../../../src/core/admin/status/cluster-overview.ts';

@@ -1,7 +1,7 @@
 import { h } from 'preact';
 import { expect, it } from 'vitest';
 
-import { archiveLines } from '../../../src/core/admin/index.ts';
+import { archiveLines } from '../../../src/features/backup/admin/archive-health.ts';
 import { BackupCard } from '../../../src/lab/page/overview/status-cards.tsx';
 import { labStatus } from '../../support/lab-status.ts';
 import { sceneOf } from '../../support/made-up-scenes.ts';

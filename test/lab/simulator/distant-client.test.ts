@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { LOG_READ_OPTIONS } from '../../../src/core/client/archive-calls.ts';
+import { LOG_READ_OPTIONS } from '../../../src/features/backup/archive/archive-calls.ts';
 import { persistentClient } from '../../../src/core/client/index.ts';
 import { HostLink } from '../../../src/lab/simulator/network/host-link.ts';
 import { SimulatedCluster } from '../../features/redis/gateway/simulated-gateway.ts';

@@ -30,7 +30,7 @@ import { findMembers } from '../nodes/remote-contact.ts';
 import { newestConfiguration } from '../nodes/current-members.ts';
 import type { Client } from '../../client/index.ts';
 import { NETWORK_LEVEL } from '../../store/kv/model/format-constants.ts';
-import { abandonJoiningNodes, recordRoster, reserveNodeIds } from './access.ts';
+import { abandonJoiningNodes, recordRoster, reserveNodeIds } from './node-ids.ts';
 import {
   allPids,
   type ManagedCluster,

@@ -23,10 +23,7 @@ import {
 } from './cluster-status.ts';
 import type { NodeState } from '../nodes/managed-cluster.ts';
 import type { Difference } from './compare-states.ts';
-import { busyClientsOf, type BusyClient } from './busy-clients.ts';
-import { gatewaysOf, type GatewayOverview } from './gateway-overview.ts';
 import { isHeard, linksBetween, type LinkOverview } from './link-overview.ts';
-import { archiveOf } from './archive-health.ts';
 import { isStale } from './staleness.ts';
 import { storeOf } from './store-usage.ts';
 import { isStalled, symptomsOf, type NodeSymptom, type SickNode } from './symptoms.ts';
@@ -135,11 +132,6 @@ export interface ClusterOverview {
   readonly links: readonly LinkOverview[];
   /** The injected disk faults. Absent if there is none. */
   readonly diskFaults?: readonly NodeDiskFault[];
-  readonly archive?: NodeStatus['archive'];
-  /** Absent if no node reports a Redis gateway. */
-  readonly gateways?: readonly GatewayOverview[];
-  /** Absent if no gateway reports an active client. */
-  readonly busyClients?: readonly BusyClient[];
   /** Absent if no member has a zone. */
   readonly zones?: ZoneOverview;
 }
@@ -156,9 +148,6 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   const nodes = views.map((view) => nodeOf(view, facts));
   const outsiders = status.nodes.flatMap((view) => nonMemberOf(view, facts));
   const configurationId = status.configuration?.configurationId;
-  const gateways = gatewaysOf(status.nodes);
-  const busyClients = busyClientsOf(status.nodes);
-  const archive = archiveOf(status);
   const leading = nodes.find(({ pid }) => pid === leader);
   const zones = zoneOverviewOf(
     nodes.map((node) => ({
@@ -170,9 +159,6 @@ export function overviewOf(status: ClusterStatus): ClusterOverview {
   );
   const states = {
     ...(zones && { zones }),
-    ...(archive && { archive }),
-    ...(gateways.length > 0 && { gateways }),
-    ...(busyClients.length > 0 && { busyClients }),
     ...(diskFaults.length > 0 && { diskFaults }),
     difference,
     keyCount: storeOf(status)?.keyCount,

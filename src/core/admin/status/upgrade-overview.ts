@@ -8,9 +8,8 @@ import {
   LEVEL_9,
   LOWEST_SERVED_LEVEL,
 } from '../../store/kv/model/format-constants.ts';
-import { archiveOf } from './archive-health.ts';
+import { archiveOf, knownGatewaysOf } from './companion-reports.ts';
 import type { ClusterStatus } from './cluster-status.ts';
-import { gatewaysOf } from './gateway-overview.ts';
 import { storeOf } from './store-usage.ts';
 
 /** The oldest supported release that reads the data of each served feature level. */
@@ -61,7 +60,10 @@ export function upgradeOf(status: ClusterStatus, release: string): UpgradeOvervi
       const isOlder = node && (lacksLevel === true || isEarlier(node.version));
       return { pid, version: node?.version, isOlder, lacksLevel };
     }),
-    gateways: gatewaysOf(nodes).map(({ name, version }) => ({ name, version })),
+    gateways: knownGatewaysOf(nodes).map(({ name, status: { report } }) => ({
+      name,
+      version: report?.version,
+    })),
     archiver: archiverOf(status),
   };
 }

@@ -10,11 +10,7 @@ import type { AnswerTo } from '../../../core/store/wire/requests.ts';
 import { addressBookOf } from '../../../core/cluster/directory/cluster-addresses.ts';
 import { connectToCluster } from '../../../core/cluster/directory/connect-to-cluster.ts';
 import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
-import {
-  LOG_READ_OPTIONS,
-  readLogPages,
-  reportArchive,
-} from '../../../core/client/archive-calls.ts';
+import { LOG_READ_OPTIONS, readLogPages, reportArchive } from './archive-calls.ts';
 import type { Client } from '../../../core/client/index.ts';
 import { nextTurn } from '../snapshots/ended.ts';
 import { openNewSnapshot } from '../snapshots/new-snapshot.ts';

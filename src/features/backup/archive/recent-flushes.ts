@@ -7,7 +7,7 @@ import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { REDIS_DATABASES } from '../../../core/store/kv/model/format-constants.ts';
 import { decodeCommand } from '../../../core/store/kv/operations/command-codec.ts';
 import { readEffects } from '../../../core/store/kv/redis/effect-codec.ts';
-import { readLogPages } from '../../../core/client/archive-calls.ts';
+import { readLogPages } from './archive-calls.ts';
 import type { Client } from '../../../core/client/index.ts';
 import type { Range } from './model/contents.ts';
 import { numberOf } from './model/names.ts';

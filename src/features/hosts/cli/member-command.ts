@@ -1,7 +1,8 @@
 /** The base class of the commands that change the cluster's membership. */
 
 import { advice, omnikv, type Advice } from '../../../core/base/advice/index.ts';
-import { changeMembers, hostsOf, nodesWithHosts, readRetiring } from '../../../core/admin/index.ts';
+import { changeMembers, hostsOf, nodesWithHosts } from '../../../core/admin/index.ts';
+import { readRetiring } from '../admin/retiring.ts';
 import { readAuthorityOverview } from '../admin/rotate-authority.ts';
 import {
   isRemote,

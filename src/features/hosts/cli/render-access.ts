@@ -1,11 +1,8 @@
 /** The output of `invite`, `join`, `access password` and `access list`. */
 
-import {
-  nodesWithHosts,
-  stateOfInvitation,
-  type CreatedInvitation,
-  type ReplacedHost,
-} from '../../../core/admin/index.ts';
+import { nodesWithHosts } from '../../../core/admin/index.ts';
+import { stateOfInvitation, type CreatedInvitation } from '../admin/access.ts';
+import type { ReplacedHost } from '../admin/replaced-host.ts';
 import type { JoinReport } from '../cluster/join-cluster.ts';
 import { advice, omnikv, renderAdvice, START_NEW_NODE } from '../../../core/base/advice/index.ts';
 import { DEFAULT_PORT } from '../../../core/base/endpoint.ts';

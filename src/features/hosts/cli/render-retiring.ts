@@ -1,7 +1,7 @@
 /** Says what a rotation or a removal means for the old hosts of a restored cluster. */
 
 import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import { retiringEndsFor, retiringNodes, type RetiringReports } from '../../../core/admin/index.ts';
+import { retiringEndsFor, retiringNodes, type RetiringReports } from '../admin/retiring.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 
 export function noteRetiringAfterSwitch(output: Output, reports: RetiringReports): void {

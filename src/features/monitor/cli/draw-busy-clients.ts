@@ -1,7 +1,7 @@
 /** The table of the busiest Redis clients in `omnikv top`. */
 
 import { formatByteRate, formatConnection, printableLine } from '../../../core/base/text.ts';
-import type { ClusterOverview } from '../../../core/admin/status/cluster-overview.ts';
+import type { FullOverview } from '../findings/full-overview.ts';
 
 const HEADINGS = [
   'busiest clients',
@@ -20,7 +20,7 @@ const GAP = '  ';
 
 /** Returns a blank line and the table, or nothing if no client is active or none would fit. */
 export function busyClientLines(
-  { busyClients = [] }: ClusterOverview,
+  { busyClients = [] }: FullOverview,
   { columns, rows }: { readonly columns: number; readonly rows: number },
 ): string[] {
   const cells = busyClients

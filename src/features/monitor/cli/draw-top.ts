@@ -7,8 +7,8 @@
  */
 
 import { decidedPerSecond } from '../events/cluster-events.ts';
-import type { ClusterOverview } from '../../../core/admin/status/cluster-overview.ts';
-import { describeGateway } from '../../../core/admin/status/gateway-overview.ts';
+import type { FullOverview } from '../findings/full-overview.ts';
+import { describeGateway } from '../../redis/admin/gateway-overview.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.ts';
 import { drawCluster, hasOddLink } from '../../../cli/views/draw-cluster.ts';
@@ -35,7 +35,7 @@ export interface TopView {
   /** One sample per poll, oldest first. */
   readonly samples: readonly Sample[];
   readonly writesPerSecond: number;
-  readonly picture: ClusterOverview;
+  readonly picture: FullOverview;
   readonly summary: string;
   /** Oldest first. */
   readonly events: readonly TimedLine[];
@@ -63,7 +63,7 @@ export function drawTop(view: TopView, drawing: Drawing): string[] {
 }
 
 /** Returns the age of the archive, and a few gateways, of which those with a problem come first. */
-function serviceLines({ archive, gateways = [] }: ClusterOverview): string[] {
+function serviceLines({ archive, gateways = [] }: FullOverview): string[] {
   const lines = gateways
     .toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'))
     .slice(0, SHOWN_GATEWAYS)

@@ -7,7 +7,7 @@
 
 import { decidedPerSecond } from '../events/cluster-events.ts';
 import type { OmnikvError } from '../../../core/base/errors.ts';
-import type { ClusterSample } from '../../../core/admin/index.ts';
+import type { ClusterSample } from '../events/watch-cluster.ts';
 import { describePastEvent } from '../events/describe-events.ts';
 import type { PastEvents } from '../events/past-events.ts';
 import { blockedWritesError } from '../findings/findings.ts';

@@ -4,13 +4,10 @@
  * Takes no lock and changes nothing.
  */
 
-import {
-  overviewOf,
-  sickNodesOf,
-  type ClusterOverview,
-} from '../../../core/admin/status/cluster-overview.ts';
+import { sickNodesOf } from '../../../core/admin/status/cluster-overview.ts';
 import type { UndoableFlush } from '../../../core/store/wire/node-status.ts';
-import { undoableFlushOf } from '../../../core/admin/status/backup-overview.ts';
+import { undoableFlushOf } from '../../backup/admin/backup-overview.ts';
+import { fullOverviewOf, type FullOverview } from './full-overview.ts';
 import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
 import {
   collectOverview,
@@ -44,9 +41,9 @@ export interface ClusterExplanation {
   readonly damaged?: readonly number[];
   /** The running member with the newest log, on whose host a rescue belongs. */
   readonly newestPid?: number | undefined;
-  readonly members?: ClusterOverview['nodes'];
+  readonly members?: FullOverview['nodes'];
   /** Undefined if no node says whether the cluster has an archive, and null if it has none. */
-  readonly archive?: ClusterOverview['archive'];
+  readonly archive?: FullOverview['archive'];
   readonly undoableFlush?: UndoableFlush | undefined;
 }
 
@@ -54,13 +51,13 @@ export async function explainCluster(
   cluster: ManagedCluster,
   options: StatusOptions,
 ): Promise<ClusterExplanation> {
-  const { status, overview } = await collectOverview(cluster, options);
-  return explainStatus(status, overview);
+  const { status } = await collectOverview(cluster, options);
+  return explainStatus(status);
 }
 
 export function explainStatus(
   status: ClusterStatus,
-  overview = overviewOf(status),
+  overview = fullOverviewOf(status),
 ): ClusterExplanation {
   const deadNodes = status.nodes.flatMap(({ pid, failure }) => (failure ? [{ pid, failure }] : []));
   const isArchiveKnown = status.nodes.some((node) => node.status?.archive !== undefined);

@@ -7,12 +7,8 @@ import { renderAll, type Advice, type Audience } from '../../../core/base/advice
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { describeDiagnosis } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
 import { diagnose, spareNodes } from '../../../core/admin/diagnosis/diagnosis.ts';
-import {
-  nodeIn,
-  overviewOf,
-  quorumSize,
-  type ClusterOverview,
-} from '../../../core/admin/status/cluster-overview.ts';
+import { nodeIn, quorumSize } from '../../../core/admin/status/cluster-overview.ts';
+import { fullOverviewOf, type FullOverview } from './full-overview.ts';
 import type {
   ClusterHealth,
   ClusterStatus,
@@ -34,7 +30,7 @@ export interface Finding
   readonly impact: Impact | undefined;
 }
 
-export function findingsOf(status: ClusterStatus, overview = overviewOf(status)): Finding[] {
+export function findingsOf(status: ClusterStatus, overview = fullOverviewOf(status)): Finding[] {
   const diagnosis = diagnose(overview);
   const leader = diagnosis.kind === 'leads' ? nodeIn(overview, diagnosis.pid) : undefined;
   const facts = { status, overview, diagnosis, leader };
@@ -77,7 +73,7 @@ export function summarized(findings: readonly Finding[]): readonly Finding[] {
 }
 
 /** One sentence: who leads, what is wrong, and how many more nodes may fail. */
-export function summaryOf(overview: ClusterOverview, findings: readonly Finding[]): string {
+export function summaryOf(overview: FullOverview, findings: readonly Finding[]): string {
   const diagnosis = diagnose(overview);
   const sentences = summarized(findings).map(({ sentence }) => sentence);
   if (diagnosis.kind !== 'leads') return sentences.join('; ');
@@ -85,7 +81,7 @@ export function summaryOf(overview: ClusterOverview, findings: readonly Finding[
   return [leads, ...sentences, ...describeSpare(overview, findings)].join('; ');
 }
 
-function describeSpare(overview: ClusterOverview, findings: readonly Finding[]): string[] {
+function describeSpare(overview: FullOverview, findings: readonly Finding[]): string[] {
   const most = overview.nodes.length - quorumSize(overview);
   const spare = spareNodes(overview);
   // With no failed node, a low count only means that some heartbeat replies are still on their way.

@@ -4,13 +4,13 @@ import { renderAll, type Audience } from '../../../core/base/advice/index.ts';
 import type { DirectedFault } from '../../../core/store/wire/link-fault.ts';
 import type { NodeDiskFault } from '../../../core/store/wire/disk-fault.ts';
 import type { NodeFailure } from '../../../core/admin/nodes/managed-cluster.ts';
-import { archiveOf } from '../../../core/admin/status/archive-health.ts';
-import { backupOf, undoableFlushOf } from '../../../core/admin/status/backup-overview.ts';
-import { overviewOf } from '../../../core/admin/status/cluster-overview.ts';
+import { archiveOf } from '../../../core/admin/status/companion-reports.ts';
+import { backupOf, undoableFlushOf } from '../../backup/admin/backup-overview.ts';
+import { fullOverviewOf } from './full-overview.ts';
 import type { ClusterStatus, NodeView } from '../../../core/admin/status/cluster-status.ts';
-import { gatewaysOf, gatewayToJson } from '../../../core/admin/status/gateway-overview.ts';
+import { gatewaysOf, gatewayToJson } from '../../redis/admin/gateway-overview.ts';
 import { isStale } from '../../../core/admin/status/staleness.ts';
-import { authorityOf } from '../../../core/admin/status/authority-status.ts';
+import { authorityOf } from './readings/authority.ts';
 import { storeOf } from '../../../core/admin/status/store-usage.ts';
 import { symptomsOf } from '../../../core/admin/status/symptoms.ts';
 import { findingsOf, findingToJson, reportedHealthOf, summaryOf } from './findings.ts';
@@ -19,12 +19,12 @@ type Json = Readonly<Record<string, unknown>>;
 
 /** The one-sentence diagnosis that `status` and `top` show. */
 export function sentenceOn(status: ClusterStatus): string {
-  const overview = overviewOf(status);
+  const overview = fullOverviewOf(status);
   return summaryOf(overview, findingsOf(status, overview));
 }
 
 export function statusToJson(status: ClusterStatus, audience?: Audience): Json {
-  const overview = overviewOf(status);
+  const overview = fullOverviewOf(status);
   const findings = findingsOf(status, overview);
   return {
     summary: summaryOf(overview, findings),

@@ -3,11 +3,15 @@
 import { formatBytes, printable } from '../../../core/base/text.ts';
 import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
 import type { ClusterOverview, NodeOverview } from '../../../core/admin/status/cluster-overview.ts';
+import type { GatewayOverview } from '../../redis/admin/gateway-overview.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import { wrapText } from '../../../cli/terminal/wrap-text.ts';
 
 export function workloadLines(
-  { nodes, gateways = [] }: ClusterOverview,
+  {
+    nodes,
+    gateways = [],
+  }: ClusterOverview & { readonly gateways: readonly GatewayOverview[] | undefined },
   columns: number,
 ): string[] {
   const hosts = [...new Set(nodes.map(hostOf))];

@@ -2,7 +2,7 @@
 
 import { advice, launch, omnikv, startNodes } from '../../../core/base/advice/index.ts';
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
-import { listUsers } from '../../../core/admin/index.ts';
+import { listUsers } from '../../hosts/admin/access.ts';
 import { configuredSettings, startGateway, stopGateway } from '../cluster/gateway-process.ts';
 import { findGateway, isGatewayConfigured } from '../cluster/gateway-record.ts';
 import {

@@ -2,10 +2,7 @@
 
 import { localDirectoryOf } from '../../../core/cluster/directory/find-cluster.ts';
 import { advice, omnikv } from '../../../core/base/advice/index.ts';
-import {
-  describeGateway,
-  type GatewayOverview,
-} from '../../../core/admin/status/gateway-overview.ts';
+import { describeGateway, type GatewayOverview } from '../admin/gateway-overview.ts';
 import {
   configuredSettings,
   renewSupervisedGateway,

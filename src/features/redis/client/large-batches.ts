@@ -24,8 +24,8 @@ import { REDIS_PART_BYTES } from '../../../core/base/limits.ts';
 import type { RequestOf } from '../../../core/store/wire/requests.ts';
 import { Client, type Request, type ResponseTo, type Sender } from '../../../core/client/client.ts';
 import type { Settle } from '../../../core/client/exchanges/exchange.ts';
-import { fetchParts } from '../../../core/client/fetch-parts.ts';
-import { longReadOptions } from '../../../core/client/long-read.ts';
+import { fetchParts } from './fetch-parts.ts';
+import { longReadOptions } from './long-read.ts';
 import type { SendOptions } from '../../../core/client/options.ts';
 
 type Results = ResponseTo<RedisBatch>;

@@ -2,7 +2,8 @@
 
 import { createHash } from 'node:crypto';
 
-import { changeAccess, recordsOf } from '../../../core/admin/members/access.ts';
+import { changeAccess } from '../../../core/admin/members/node-ids.ts';
+import { recordsOf } from '../../hosts/admin/access.ts';
 import { hexOf } from '../../../core/base/bytes.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../core/base/limits.ts';

@@ -1,7 +1,7 @@
 /** Gathers what the past and the cluster show about jobs, before an undo asks. */
 
 import { OmnikvError } from '../../../core/base/errors.ts';
-import { readLogPages } from '../../../core/client/archive-calls.ts';
+import { readLogPages } from '../../backup/archive/archive-calls.ts';
 import type { Client } from '../../../core/client/index.ts';
 import type { JobKeys } from '../../queues/job-queues/index.ts';
 import { clusterExchange, readAppliedIdx } from '../../redis/key-readers/index.ts';

@@ -7,7 +7,7 @@
  */
 
 import { reasonOf } from '../../../core/base/errors.ts';
-import { LOG_READ_OPTIONS, readLogPages } from '../../../core/client/archive-calls.ts';
+import { LOG_READ_OPTIONS, readLogPages } from '../../../features/backup/archive/archive-calls.ts';
 import { CallbackClient } from '../../../core/client/callback-client.ts';
 import { Client } from '../../../core/client/client.ts';
 import type { Life } from '../../simulator/base/life.ts';

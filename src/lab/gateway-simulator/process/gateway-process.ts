@@ -3,7 +3,7 @@
 import { CallbackClient } from '../../../core/client/callback-client.ts';
 import { Client, type Request, type Sender } from '../../../core/client/client.ts';
 import type { Connector } from '../../../core/client/dispatch/connector.ts';
-import { ConfirmedReads } from '../../../core/client/reads/confirmed-reads.ts';
+import { ConfirmedReads } from '../../../features/redis/client/confirmed-reads.ts';
 import type { OmnikvError } from '../../../core/base/errors.ts';
 import type { ClientRequestBody } from '../../../core/store/wire/client-messages.ts';
 import type { Life } from '../../simulator/base/life.ts';

@@ -8,7 +8,7 @@
 
 import { encodeBatch, ownUnit } from '../../../features/redis/engine/batch/batch.ts';
 import { decodeResults } from '../../../features/redis/engine/batch/results.ts';
-import { ConfirmedReads } from '../../../core/client/reads/confirmed-reads.ts';
+import { ConfirmedReads } from '../../../features/redis/client/confirmed-reads.ts';
 import type { MarkCounter } from '../base/marks.ts';
 import type { Prng } from '../base/prng.ts';
 import { InvariantViolation } from '../invariants/invariant-violation.ts';

@@ -13,9 +13,9 @@ import type { ArchiveReport } from '../../../../src/core/store/wire/client-messa
 import type { ClusterStatus } from '../../../../src/core/admin/status/cluster-status.ts';
 import {
   archiveLines,
-  archiveOf,
   archiveProblemOf,
-} from '../../../../src/core/admin/status/archive-health.ts';
+} from '../../../../src/features/backup/admin/archive-health.ts';
+import { archiveOf } from '../../../../src/core/admin/status/companion-reports.ts';
 import { BackupWatch } from '../../../../src/features/backup/node/backup-watch.ts';
 import { Exposition } from '../../../../src/core/node/server/exposition.ts';
 

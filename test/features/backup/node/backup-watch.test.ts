@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { KvStateMachine } from '../../../../src/core/store/kv/index.ts';
-import { archiveProblemOf } from '../../../../src/core/admin/status/archive-health.ts';
+import { archiveProblemOf } from '../../../../src/features/backup/admin/archive-health.ts';
 import { BackupWatch } from '../../../../src/features/backup/node/backup-watch.ts';
 import { Exposition } from '../../../../src/core/node/server/exposition.ts';
 import { ARCHIVE_STORIES } from './archive-stories.ts';

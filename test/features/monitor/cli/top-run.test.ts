@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { Screen } from '../../../../src/cli/terminal/screen.ts';
 import { TopRun } from '../../../../src/features/monitor/cli/top-run.ts';
-import type { ClusterSample } from '../../../../src/core/admin/index.ts';
+import type { ClusterSample } from '../../../../src/features/monitor/events/watch-cluster.ts';
 import { labPicture, labStatus, type Lab } from '../../../support/lab-status.ts';
 import { memoryOutput } from '../../../support/memory-output.ts';
 

@@ -16,7 +16,7 @@ import { explainStatus } from '../../../../src/features/monitor/findings/explain
 import { findingsOf } from '../../../../src/features/monitor/findings/findings.ts';
 import { sentenceOn, statusToJson } from '../../../../src/features/monitor/findings/status-json.ts';
 import type { ClusterStatus, ManagedCluster } from '../../../../src/core/admin/index.ts';
-import { overviewOf } from '../../../../src/core/admin/status/cluster-overview.ts';
+import { fullOverviewOf } from '../../../../src/features/monitor/findings/full-overview.ts';
 import { describeAnswers } from '../../../../src/core/admin/status/cluster-status.ts';
 import { Scenes } from '../../../../src/lab/dashboard/scenes.ts';
 import { Prng } from '../../../../src/lab/simulator/base/prng.ts';
@@ -40,7 +40,7 @@ function badgeOf(status: ClusterStatus): string {
     startedAtEpochMs: 0,
     readPast: () => ({ nowEpochMs: 0, events: [] }),
   });
-  return healthOf(scenes.next({ status, overview: overviewOf(status), atMs: 0 }));
+  return healthOf(scenes.next({ status, overview: fullOverviewOf(status), atMs: 0 }));
 }
 
 describe('the table of conditions', () => {
@@ -259,7 +259,7 @@ describe('a finding disappears with its cause', () => {
     expect(findingsOf(status)).toMatchObject([
       { nodes: [1, 3], sentence: expect.stringContaining('can lose acknowledged writes') },
     ]);
-    expect(overviewOf(status).zones?.summary).toMatch(
+    expect(fullOverviewOf(status).zones?.summary).toMatch(
       /nothing, if US-EAST-1A and us-east-1a are different places$/,
     );
     expect(idsOf(inZones(['us-east-1a', 'us-east-1b', 'us-east-1a']))).toEqual(['zoneRisksWrites']);

@@ -9,7 +9,7 @@ import {
   REDIS_TRIAL_WORK,
 } from '../../../../src/core/base/limits.ts';
 import { ALL_RIGHTS } from '../../../../src/features/redis/engine/model/rights.ts';
-import { revokeAccess } from '../../../../src/core/admin/index.ts';
+import { revokeAccess } from '../../../../src/features/hosts/admin/access.ts';
 import { SimulatedCluster } from '../gateway/simulated-gateway.ts';
 import {
   COUNTER,

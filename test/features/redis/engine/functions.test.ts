@@ -7,7 +7,7 @@ import { MAX_LIBRARY_BYTES } from '../../../../src/core/base/limits.ts';
 import { SimulatedCluster } from '../gateway/simulated-gateway.ts';
 import { ALL_RIGHTS, type Rights } from '../../../../src/features/redis/engine/model/rights.ts';
 import { addSecondPassword } from '../../../../src/features/redis/client/passwords.ts';
-import { revokeAccess, revokePassword } from '../../../../src/core/admin/index.ts';
+import { revokeAccess, revokePassword } from '../../../../src/features/hosts/admin/access.ts';
 import { libraryOf, NOT_FOUND, runsPrivateCodeOnlyForItsOwner } from './function-scenarios.ts';
 import { LocalRedis } from './local-redis.ts';
 

@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 
 import { assertRule } from '../../../../src/core/base/assert.ts';
-import { gatewaysOf, gatewayToJson } from '../../../../src/core/admin/status/gateway-overview.ts';
+import {
+  gatewaysOf,
+  gatewayToJson,
+} from '../../../../src/features/redis/admin/gateway-overview.ts';
 import { Client, type Request } from '../../../../src/core/client/client.ts';
 import { ReportedGateways } from '../../../../src/features/redis/node/reported-gateways.ts';
 import { labSummary } from '../../../support/lab-status.ts';

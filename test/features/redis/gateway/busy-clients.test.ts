@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { busyClientLines } from '../../../../src/features/monitor/cli/draw-busy-clients.ts';
 import type { ClientTraffic } from '../../../../src/core/store/wire/client-traffic.ts';
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
-import { busyClientsOf } from '../../../../src/core/admin/status/busy-clients.ts';
+import { busyClientsOf } from '../../../../src/features/redis/admin/busy-clients.ts';
 import type { ClusterOverview } from '../../../../src/core/admin/status/cluster-overview.ts';
 import { Client, type Request } from '../../../../src/core/client/client.ts';
 import { TrafficReports } from '../../../../src/features/redis/node/traffic-reports.ts';

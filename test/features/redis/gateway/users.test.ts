@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 
-import { listUsers, revokeAccess } from '../../../../src/core/admin/members/access.ts';
+import { listUsers, revokeAccess } from '../../../../src/features/hosts/admin/access.ts';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import {
   MAX_REDIS_COMMANDS_BEFORE_AUTH,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { GatewayNotice, GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
-import { gatewaysOf } from '../../../../src/core/admin/status/gateway-overview.ts';
+import { gatewaysOf } from '../../../../src/features/redis/admin/gateway-overview.ts';
 import { warningOf } from '../../../../src/core/store/wire/node-conditions.ts';
 import { Lockouts } from '../../../../src/features/hosts/node/lockouts.ts';
 import { ReportedGateways } from '../../../../src/features/redis/node/reported-gateways.ts';

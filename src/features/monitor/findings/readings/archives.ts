@@ -8,7 +8,7 @@ import {
   archiveRemedies,
   isSilent,
   type ArchiveProblem,
-} from '../../../../core/admin/status/archive-health.ts';
+} from '../../../backup/admin/archive-health.ts';
 import type { Reading } from './reading.ts';
 import { ARCHIVE_WARNING_MS } from '../../../../core/base/limits.ts';
 

@@ -3,11 +3,23 @@
 import { advice, omnikv } from '../../../../core/base/advice/index.ts';
 import { ROTATION_WARNING_MS } from '../../../../core/base/limits.ts';
 import { nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
-import { authorityOf } from '../../../../core/admin/status/authority-status.ts';
+import type { ClusterStatus } from '../../../../core/admin/status/cluster-status.ts';
+import type { AuthorityStatus } from '../../../../core/store/wire/node-status.ts';
 import { together, withVerb, type Facts, type Occurrence, type Reading } from './reading.ts';
 
 const MAX_NAMED_NODES = 8;
 const NEXT_STEP = advice`to see the next step: ${omnikv`authority`}`;
+
+/** What the node with the most recent state says about the certificate authority, if anything. */
+export function authorityOf({
+  nodes,
+}: ClusterStatus): Omit<AuthorityStatus, 'problem'> | undefined {
+  const statuses = nodes.flatMap(({ status }) => (status?.isLoading === false ? status : []));
+  const authority = statuses.toSorted((a, b) => b.appliedIdx - a.appliedIdx)[0]?.authority;
+  if (authority === undefined) return undefined;
+  const { formerKeyHolders, isInherited, rotation } = authority;
+  return { formerKeyHolders, isInherited, rotation };
+}
 
 interface KeyHolders {
   readonly formerKeyHolders: readonly number[];

@@ -1,7 +1,7 @@
 /** Readings of the Redis gateways, and of the job queues that they serve. */
 
 import { advice, omnikv, type Advice } from '../../../../core/base/advice/index.ts';
-import type { GatewayOverview } from '../../../../core/admin/status/gateway-overview.ts';
+import type { GatewayOverview } from '../../../redis/admin/gateway-overview.ts';
 import type { Reading } from './reading.ts';
 
 /** The alert `OmnikvRedisConnectionsAlmostUsed` has the same threshold. */

@@ -3,15 +3,13 @@
 import type { Advice } from '../../../../core/base/advice/index.ts';
 import { nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
 import type { Diagnosis } from '../../../../core/admin/diagnosis/diagnosis.ts';
-import type {
-  ClusterOverview,
-  NodeOverview,
-} from '../../../../core/admin/status/cluster-overview.ts';
+import type { FullOverview } from '../full-overview.ts';
+import type { NodeOverview } from '../../../../core/admin/status/cluster-overview.ts';
 import type { ClusterStatus } from '../../../../core/admin/status/cluster-status.ts';
 
 export interface Facts {
   readonly status: ClusterStatus;
-  readonly overview: ClusterOverview;
+  readonly overview: FullOverview;
   readonly diagnosis: Diagnosis;
   /** Undefined unless a node leads with a quorum. */
   readonly leader: NodeOverview | undefined;

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 
 import { Client } from '../../../../core/client/client.ts';
-import { ConfirmedReads } from '../../../../core/client/reads/confirmed-reads.ts';
+import { ConfirmedReads } from '../../client/confirmed-reads.ts';
 import { realPorts } from '../../../../core/client/real-ports.ts';
 import type { Cluster } from '../../../../core/cluster/directory/cluster-handle.ts';
 import { rereadPassword, type GatewaySettings } from '../../cluster/gateway-settings.ts';

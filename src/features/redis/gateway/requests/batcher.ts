@@ -11,7 +11,7 @@ import { Buffer } from 'node:buffer';
 
 import type { SendOptions } from '../../../../core/client/index.ts';
 import { ChangingBatch } from '../../client/large-batches.ts';
-import { longReadOptions } from '../../../../core/client/long-read.ts';
+import { longReadOptions } from '../../client/long-read.ts';
 import { ByteReader } from '../../../../core/base/codec/byte-reader.ts';
 import { DecodeFailure } from '../../../../core/base/codec/decode-failure.ts';
 import { OmnikvError } from '../../../../core/base/errors.ts';

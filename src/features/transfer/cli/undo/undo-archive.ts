@@ -12,7 +12,8 @@ import {
 import { OmnikvError } from '../../../../core/base/errors.ts';
 import { printable } from '../../../../core/base/text.ts';
 import type { ArchiveLocation } from '../../../../core/store/wire/node-status.ts';
-import type { ClusterOverview } from '../../../../core/admin/status/cluster-overview.ts';
+import { archiveOf } from '../../../../core/admin/status/companion-reports.ts';
+import type { NodeStatus } from '../../../../core/store/wire/node-status.ts';
 import { collectOverview } from '../../../../core/admin/status/collect-overview.ts';
 import { isArchive } from '../../../backup/archive/index.ts';
 import { requireAnswer } from '../../../../core/files/index.ts';
@@ -75,14 +76,14 @@ export function entriesCommand(
 async function askNodes(
   cluster: UndoContext['cluster'],
   timeoutMs?: number,
-): Promise<ClusterOverview['archive']> {
-  const { status, overview } = await collectOverview(cluster, { timeoutMs });
+): Promise<NodeStatus['archive']> {
+  const { status } = await collectOverview(cluster, { timeoutMs });
   const isKnown = status.nodes.some((node) => node.status?.archive !== undefined);
-  return overview.archive ?? (isKnown ? null : undefined);
+  return archiveOf(status) ?? (isKnown ? null : undefined);
 }
 
 async function locationOf(
-  archive: ClusterOverview['archive'],
+  archive: NodeStatus['archive'],
   flags: UndoContext['flags'],
 ): Promise<string | undefined> {
   if (archive === undefined) throw unknown('no node says where the archive is');

@@ -6,7 +6,7 @@ import { SNAPSHOT_DOWNLOAD_IDLE_MS } from '../../../../core/base/limits.ts';
 import { unsupportedFormat } from '../../../../core/log/storage/format/storage-errors.ts';
 import { KvStateMachine } from '../../../../core/store/kv/kv-state-machine.ts';
 import { decodeCommand } from '../../../../core/store/kv/operations/command-codec.ts';
-import { readLogPages } from '../../../../core/client/archive-calls.ts';
+import { readLogPages } from '../../../backup/archive/archive-calls.ts';
 import {
   importBackup,
   nearbyOf,

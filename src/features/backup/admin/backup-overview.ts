@@ -3,12 +3,12 @@
  * never affect the health of the cluster. This module is pure.
  */
 
-import { advice, omnikv, type Advice } from '../../base/advice/index.ts';
-import { formatDuration, printableLine } from '../../base/text.ts';
-import type { UndoableFlush } from '../../store/wire/node-status.ts';
-import type { LocalArchiver } from '../nodes/managed-cluster.ts';
-import { archiveOf } from './archive-health.ts';
-import type { ClusterStatus } from './cluster-status.ts';
+import { advice, omnikv, type Advice } from '../../../core/base/advice/index.ts';
+import { formatDuration, printableLine } from '../../../core/base/text.ts';
+import type { UndoableFlush } from '../../../core/store/wire/node-status.ts';
+import type { LocalArchiver } from '../../../core/admin/nodes/managed-cluster.ts';
+import { archiveOf } from '../../../core/admin/status/companion-reports.ts';
+import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
 
 /** What is not known is null. */
 interface BackupPlace {

@@ -1,41 +1,11 @@
 /** What the nodes know about the cluster's archives. They never affect the health of the cluster. */
 
-import { ARCHIVE_WARNING_MS } from '../../base/limits.ts';
-import { splitRemedies } from '../../base/remedies.ts';
-import { formatBytes, formatDuration, printable } from '../../base/text.ts';
-import { summarizeArchives } from '../../store/wire/archive-summary.ts';
-import type { ArchiveStatus, ReportedArchive } from '../../store/wire/node-status.ts';
-import type { ClusterStatus } from './cluster-status.ts';
-import { isStale } from './staleness.ts';
-
-/**
- * The node that has applied the most knows whether there is an archive, and the node with the latest
- * report of an archive knows its health. Returns undefined if there is none.
- */
-export function archiveOf({ nodes }: Pick<ClusterStatus, 'nodes'>): ArchiveStatus | undefined {
-  const known = nodes
-    .flatMap(({ status }) => (status?.archive === undefined ? [] : [status]))
-    .sort((a, b) => b.appliedIdx - a.appliedIdx);
-  if (!known[0]?.archive) return undefined;
-  const views = known
-    .flatMap(({ archive }) => archive ?? [])
-    .sort((a, b) => silenceOf(a) - silenceOf(b));
-  // A node that no archiver reaches may still list archives that have been renamed since.
-  const informed = views.filter(
-    (view) => silenceOf(view) - silenceOf(views[0]!) < ARCHIVE_WARNING_MS,
-  );
-  const reports = informed
-    .flatMap(({ archives = [] }) => archives)
-    .sort((a, b) => b.reportAgeMs - a.reportAgeMs);
-  const latest = [...new Map(reports.map((report) => [report.id, report])).values()];
-  const archive = latest.length === 0 ? views[0]! : { ...views[0]!, ...summarizeArchives(latest) };
-  return isStale({ nodes }) ? { ...archive, isStale: true } : archive;
-}
-
-/** How long ago a node last heard from any archiver. */
-function silenceOf({ reportAgeMs, archives = [] }: ArchiveStatus): number {
-  return Math.min(reportAgeMs ?? Number.MAX_VALUE, ...archives.map((each) => each.reportAgeMs));
-}
+import { ARCHIVE_WARNING_MS } from '../../../core/base/limits.ts';
+import { splitRemedies } from '../../../core/base/remedies.ts';
+import { formatBytes, formatDuration, printable } from '../../../core/base/text.ts';
+import type { ArchiveStatus, ReportedArchive } from '../../../core/store/wire/node-status.ts';
+import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
+import { archiveOf } from '../../../core/admin/status/companion-reports.ts';
 
 export interface ArchiveProblem {
   readonly kind: 'missing' | 'unknown' | 'behind' | 'failing';

@@ -1,12 +1,16 @@
 /** The calls with which an archiver catches up on the log, and reports its health to the nodes. */
 
-import { OmnikvError } from '../base/errors.ts';
-import { LOG_PAGE_BYTES, LOG_PAGES_IN_FLIGHT, MAX_ARCHIVE_ERROR_BYTES } from '../base/limits.ts';
-import type { ArchiveName, ArchiveReport } from '../store/wire/client-messages.ts';
-import { unpackEntries } from '../store/wire/packed-entries.ts';
-import type { AnswerTo, RequestOf } from '../store/wire/requests.ts';
-import type { Client } from './client.ts';
-import type { SendOptions } from './options.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import {
+  LOG_PAGE_BYTES,
+  LOG_PAGES_IN_FLIGHT,
+  MAX_ARCHIVE_ERROR_BYTES,
+} from '../../../core/base/limits.ts';
+import type { ArchiveName, ArchiveReport } from '../../../core/store/wire/client-messages.ts';
+import { unpackEntries } from '../../../core/store/wire/packed-entries.ts';
+import type { AnswerTo, RequestOf } from '../../../core/store/wire/requests.ts';
+import type { Client } from '../../../core/client/client.ts';
+import type { SendOptions } from '../../../core/client/options.ts';
 
 type Page = AnswerTo<'decidedLog'>;
 

@@ -3,11 +3,11 @@
  * unresponsive node delays a poll by at most a few seconds.
  */
 
-import { nowMs, sleep } from '../../base/platform/node/real-time.ts';
-import { overviewOf, type ClusterOverview } from './cluster-overview.ts';
-import { describeAnswers, type ClusterStatus } from './cluster-status.ts';
-import { NodeContact, pauseAfter } from '../nodes/node-contact.ts';
-import type { ManagedCluster } from '../nodes/managed-cluster.ts';
+import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
+import { fullOverviewOf, type FullOverview } from '../findings/full-overview.ts';
+import { describeAnswers, type ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
+import { NodeContact, pauseAfter } from '../../../core/admin/nodes/node-contact.ts';
+import type { ManagedCluster } from '../../../core/admin/nodes/managed-cluster.ts';
 
 export interface WatchOptions {
   /** Returns the time until the next poll. It is called after each poll. */
@@ -23,7 +23,7 @@ export interface WatchOptions {
 /** The result of one poll. */
 export interface ClusterSample {
   readonly status: ClusterStatus;
-  readonly overview: ClusterOverview;
+  readonly overview: FullOverview;
   readonly atMs: number;
 }
 
@@ -43,7 +43,7 @@ export async function watchCluster(
     for (let pollAtMs = 0; ;) {
       const askedMs = elapsed();
       const status = await describeAnswers(cluster, await contact.poll());
-      const sample = { status, overview: overviewOf(status), atMs: elapsed() };
+      const sample = { status, overview: fullOverviewOf(status), atMs: elapsed() };
       onSample(sample);
       pollAtMs = Math.max(pollAtMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));
       if (pollAtMs >= durationMs) {

@@ -1,8 +1,8 @@
 /** Finds out at which members the nodes of a replaced cluster can still retire (N63). */
 
-import { OmnikvError } from '../../base/errors.ts';
-import type { NodeStatus } from '../../store/wire/node-status.ts';
-import type { Client } from '../../client/index.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
+import type { Client } from '../../../core/client/index.ts';
 
 /** What the members have said. A member that has not answered is undefined. */
 export type RetiringReports = ReadonlyMap<

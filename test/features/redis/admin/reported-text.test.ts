@@ -2,12 +2,15 @@
 
 import { expect, it } from 'vitest';
 
-import type { GatewayReport } from '../../../src/core/store/wire/node-status.ts';
-import { describeGateway, gatewaysOf } from '../../../src/core/admin/status/gateway-overview.ts';
-import type { Client } from '../../../src/core/client/index.ts';
-import { nodeStatus } from '../../../src/core/client/results.ts';
-import { Exposition } from '../../../src/core/node/server/exposition.ts';
-import { labFindings } from '../../support/lab-status.ts';
+import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
+import {
+  describeGateway,
+  gatewaysOf,
+} from '../../../../src/features/redis/admin/gateway-overview.ts';
+import type { Client } from '../../../../src/core/client/index.ts';
+import { nodeStatus } from '../../../../src/core/client/results.ts';
+import { Exposition } from '../../../../src/core/node/server/exposition.ts';
+import { labFindings } from '../../../support/lab-status.ts';
 
 const DAY_MS = 86_400_000;
 const HOSTILE = ['h\u001b]0;title\u0007', 'h\nFORGED', 'h\rFORGED', 'h\u009b2J', 'h\u202e', 'h\t'];

@@ -1,5 +1,5 @@
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../base/limits.ts';
-import type { SendOptions } from './options.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../core/base/limits.ts';
+import type { SendOptions } from '../../../core/client/options.ts';
 
 /**
  * Extends the options for a read that keeps the leader busy for up to `busyMs`. The leader is silent

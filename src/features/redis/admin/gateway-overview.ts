@@ -1,23 +1,15 @@
 /** The Redis gateways of a cluster, as their nodes report them. This module is pure. */
 
-import { formatDuration, printable } from '../../base/text.ts';
-import type {
-  GatewayReport,
-  GatewayStatus,
-  NodeStatus,
-  ReportedGateway,
-} from '../../store/wire/node-status.ts';
+import {
+  knownGatewaysOf,
+  type KnownGateway,
+  type ReportingNode,
+} from '../../../core/admin/status/companion-reports.ts';
+import { formatDuration } from '../../../core/base/text.ts';
+import type { GatewayReport, GatewayStatus } from '../../../core/store/wire/node-status.ts';
 
-export interface GatewayOverview {
-  /** The nodes that share the gateway's directory. A gateway beside an application has none. */
-  readonly pids: readonly number[];
-  /** Whose gateway this is, such as "node 1" or "shop on app1". */
-  readonly name: string;
-  /** The host and the credential are known only for a gateway without nodes. */
-  readonly host?: string | undefined;
-  readonly credential?: string | undefined;
+export interface GatewayOverview extends Omit<KnownGateway, 'status' | 'silentForMs'> {
   readonly version: string | undefined;
-  readonly isRemote: boolean;
   readonly state: GatewayReport['state'] | 'down';
   readonly url: string | undefined;
   readonly osPid: number | undefined;
@@ -37,12 +29,6 @@ export interface GatewayOverview {
   readonly summary: string;
 }
 
-interface ReportingNode {
-  readonly pid: number;
-  readonly isRemote?: boolean | undefined;
-  readonly status: Pick<NodeStatus, 'redis' | 'reportedGateways'> | undefined;
-}
-
 /** The alert `OmnikvRedisCertificateExpires` warns equally early. */
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
@@ -54,44 +40,16 @@ const STATES = {
 } as const;
 
 export function gatewaysOf(nodes: readonly ReportingNode[]): readonly GatewayOverview[] {
-  const gateways = new Map<string, GatewayOverview>();
-  for (const { pid, isRemote = false, status } of nodes) {
-    if (status?.redis === undefined) continue;
-    const { id, report } = status.redis;
-    // Hosts that were cloned from one image can have the same id.
-    const key = `${id} ${report?.osPid} ${report?.url}`;
-    const pids = [...(gateways.get(key)?.pids ?? []), pid];
-    const name = `${pids.length === 1 ? 'node' : 'nodes'} ${pids.join(', ')}`;
-    gateways.set(key, { ...figuresOf(status.redis), pids, name, isRemote });
-  }
-  return [...gateways.values(), ...latestReports(nodes).map(overviewOfReported)];
+  return knownGatewaysOf(nodes).map(({ status, silentForMs, ...gateway }) => ({
+    ...figuresOf(status),
+    ...(silentForMs !== undefined && {
+      summary: `down, silent for ${formatDuration(silentForMs)}`,
+    }),
+    ...gateway,
+  }));
 }
 
-/** The node that heard from a gateway last knows best whether it runs, has stopped or has vanished. */
-function latestReports(nodes: readonly ReportingNode[]): ReportedGateway[] {
-  const oldestFirst = nodes
-    .flatMap(({ status }) => status?.reportedGateways ?? [])
-    .sort((a, b) => b.ageMs - a.ageMs);
-  const latest = new Map(oldestFirst.map((gateway) => [gateway.id, gateway]));
-  return [...latest.values()]
-    .filter(({ isStopped }) => !isStopped)
-    .sort((a, b) => (a.id < b.id ? -1 : 1));
-}
-
-function overviewOfReported(gateway: ReportedGateway): GatewayOverview {
-  const { credential, host, report, ageMs } = gateway;
-  return {
-    ...figuresOf(gateway),
-    ...(report === undefined && { summary: `down, silent for ${formatDuration(ageMs)}` }),
-    pids: [],
-    name: printable(`${credential} on ${host}`),
-    host,
-    credential,
-    isRemote: true,
-  };
-}
-
-function figuresOf(status: GatewayStatus): Omit<GatewayOverview, 'pids' | 'name' | 'isRemote'> {
+function figuresOf(status: GatewayStatus): Omit<GatewayOverview, keyof KnownGateway> {
   const { report, restartCount } = status;
   return {
     state: report?.state ?? 'down',

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 
-import { LOG_PAGE_BYTES, LOG_PAGES_IN_FLIGHT } from '../../../src/core/base/limits.ts';
-import { packEntries } from '../../../src/core/store/wire/packed-entries.ts';
-import { readLogPages } from '../../../src/core/client/archive-calls.ts';
+import { LOG_PAGE_BYTES, LOG_PAGES_IN_FLIGHT } from '../../../../src/core/base/limits.ts';
+import { packEntries } from '../../../../src/core/store/wire/packed-entries.ts';
+import { readLogPages } from '../../../../src/features/backup/archive/archive-calls.ts';
 
 it('reads entries of changing sizes in order, with several pages in flight, up to a gap', async () => {
   const sizes = Array.from({ length: 70 }, (_, idx) => idx + (idx % 30 < 20 ? 40_000 : 200_000));

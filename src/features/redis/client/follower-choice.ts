@@ -7,9 +7,9 @@
  * older follower therefore loses without delaying a read. Only reads start races, so an idle client sends nothing.
  */
 
-import type { Clock } from '../../base/platform/ports/index.ts';
-import type { Leadership } from '../../store/wire/client-messages.ts';
-import type { Sender } from '../client.ts';
+import type { Clock } from '../../../core/base/platform/ports/index.ts';
+import type { Leadership } from '../../../core/store/wire/client-messages.ts';
+import type { Sender } from '../../../core/client/client.ts';
 
 /** The reads between two races. The gap doubles with each race, until a choice has lasted. */
 const MIN_GAP = 2;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { retiringEndsFor } from '../../../src/core/admin/index.ts';
+import { retiringEndsFor } from '../../../../src/features/hosts/admin/retiring.ts';
 
 const RETIRES = { predecessors: ['old'], retires: ['old'] };
 const CANNOT = { predecessors: ['old'], retires: [] };

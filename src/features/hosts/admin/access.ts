@@ -1,21 +1,19 @@
-/** Invites nodes and clients, revokes access, and reserves node ids. The requests need the admin role. */
+/** Invites nodes and clients, and revokes access. The requests need the admin role. */
 
-import { omnikv } from '../../base/advice/index.ts';
-import { assert } from '../../base/assert.ts';
-import { hexOf } from '../../base/bytes.ts';
-import type { Client, SendOptions } from '../../client/index.ts';
-import { OmnikvError } from '../../base/errors.ts';
+import { omnikv } from '../../../core/base/advice/index.ts';
+import { changeAccess } from '../../../core/admin/members/node-ids.ts';
+import { hexOf } from '../../../core/base/bytes.ts';
+import type { Client, SendOptions } from '../../../core/client/index.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
 import {
   checkOffer,
   INVITATION_ID_BYTES,
-  invitationOf,
   type Invitation,
   type Offer,
   type User,
-} from '../../store/kv/model/access.ts';
-import { denialError } from '../../store/kv/model/denials.ts';
-import type { AccessChange } from '../../store/kv/operations/access.ts';
-import { nodeRandom } from '../../base/platform/node/node-random.ts';
+} from '../../../core/store/kv/model/access.ts';
+import { denialError } from '../../../core/store/kv/model/denials.ts';
+import { nodeRandom } from '../../../core/base/platform/node/node-random.ts';
 
 export interface CreatedInvitation {
   readonly id: string;
@@ -98,50 +96,4 @@ export async function revokeAccess(
   }
   await changeAccess(client, { kind: 'withdraw', id: nameOrId });
   return 'invitation';
-}
-
-/**
- * Gives up nodes that are not members yet. The leader removes an invited node itself once its
- * invitation is withdrawn, so that it cannot admit the node at the same time.
- */
-export async function abandonJoiningNodes(client: Client, pids: readonly number[]): Promise<void> {
-  const { state } = await client.send({ kind: 'accessState' });
-  for (const { id } of pids.flatMap((pid) => invitationOf(state, pid) ?? [])) {
-    await changeAccess(client, { kind: 'withdraw', id });
-  }
-  for (const { pid, standing } of state.nodes) {
-    if (standing !== 'reserved' || !pids.includes(pid)) continue;
-    await changeAccess(client, { kind: 'remove', pid });
-  }
-}
-
-/** Starts the log's counter of ids, which the leader of a cluster with a port would do a moment later. */
-export async function recordRoster(client: Client, members: readonly number[]): Promise<void> {
-  const { state } = await client.send({ kind: 'accessState' });
-  if (state.lastPid === 0) await changeAccess(client, { kind: 'roster', members });
-}
-
-/**
- * Takes ids above `abovePid` from the log's counter, for nodes that `member add` creates (M15).
- * Returns undefined if the cluster does not use the network, and so has no counter.
- */
-export async function reserveNodeIds(
-  client: Client,
-  { count, abovePid }: { readonly count: number; readonly abovePid: number },
-): Promise<readonly number[] | undefined> {
-  const { state } = await client.send({ kind: 'accessState' });
-  if (state.lastPid === 0) return undefined;
-  const pids: number[] = [];
-  while (pids.length < count) {
-    const reply = await changeAccess(client, { kind: 'reserve', abovePid });
-    assert(reply.kind === 'reserved', 'a reservation that is not denied succeeds');
-    pids.push(reply.pid);
-  }
-  return pids;
-}
-
-export async function changeAccess(client: Client, change: AccessChange) {
-  const reply = await client.send({ kind: 'access', change }, { isOneShot: true });
-  if (reply.kind === 'accessDenied') throw denialError(reply.reason);
-  return reply;
 }

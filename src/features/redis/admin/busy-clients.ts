@@ -1,7 +1,7 @@
 /** The busiest Redis clients of all gateways, from the reports that the nodes hold. This module is pure. */
 
-import { busiestClients, type ClientTraffic } from '../../store/wire/client-traffic.ts';
-import type { NodeStatus } from '../../store/wire/node-status.ts';
+import { busiestClients, type ClientTraffic } from '../../../core/store/wire/client-traffic.ts';
+import type { NodeStatus } from '../../../core/store/wire/node-status.ts';
 
 export interface BusyClient extends ClientTraffic {
   /** The name for display. It differs from `name` for a connection of BullMQ or Bull. */

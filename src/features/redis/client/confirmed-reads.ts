@@ -12,14 +12,14 @@
  * the wrapped sender must never move to another.
  */
 
-import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../base/limits.ts';
-import type { Timer } from '../../base/platform/ports/index.ts';
-import type { AnswerTo, RequestOf } from '../../store/wire/requests.ts';
-import type { Request, ResponseTo, Sender } from '../client.ts';
-import type { ClientPorts } from '../dispatch/connector.ts';
-import type { Settle } from '../exchanges/exchange.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../core/base/limits.ts';
+import type { Timer } from '../../../core/base/platform/ports/index.ts';
+import type { AnswerTo, RequestOf } from '../../../core/store/wire/requests.ts';
+import type { Request, ResponseTo, Sender } from '../../../core/client/client.ts';
+import type { ClientPorts } from '../../../core/client/dispatch/connector.ts';
+import type { Settle } from '../../../core/client/exchanges/exchange.ts';
 import { askFollower, askLeader, FollowerChoice, type ChosenFollowers } from './follower-choice.ts';
-import type { SendOptions } from '../options.ts';
+import type { SendOptions } from '../../../core/client/options.ts';
 
 type Read = RequestOf<'redisRead'>;
 type Answer = AnswerTo<'redisRead'>;

@@ -1,8 +1,8 @@
 /** Finds the settings that a new host takes over from the node that it replaces. */
 
-import { readTcpEndpoint } from '../../base/endpoint.ts';
-import type { ManagedCluster } from '../nodes/managed-cluster.ts';
-import { collectStatus } from '../status/cluster-status.ts';
+import { readTcpEndpoint } from '../../../core/base/endpoint.ts';
+import type { ManagedCluster } from '../../../core/admin/nodes/managed-cluster.ts';
+import { collectStatus } from '../../../core/admin/status/cluster-status.ts';
 
 export interface ReplacedHost {
   readonly port?: number | undefined;

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 
-import { renderAll } from '../../../src/core/base/advice/index.ts';
-import { summarizeArchives } from '../../../src/core/store/wire/archive-summary.ts';
-import type { ReportedArchive } from '../../../src/core/store/wire/node-status.ts';
-import { backupNotes, type ClusterStatus } from '../../../src/core/admin/index.ts';
-import { allSay, three } from '../../support/finding-examples.ts';
+import { renderAll } from '../../../../src/core/base/advice/index.ts';
+import { summarizeArchives } from '../../../../src/core/store/wire/archive-summary.ts';
+import type { ReportedArchive } from '../../../../src/core/store/wire/node-status.ts';
+import { backupNotes } from '../../../../src/features/backup/admin/backup-overview.ts';
+import type { ClusterStatus } from '../../../../src/core/admin/index.ts';
+import { allSay, three } from '../../../support/finding-examples.ts';
 
 function notesOf(status: ClusterStatus): string {
   return renderAll(backupNotes(status)).join('\n');
