@@ -14,6 +14,7 @@ import { ArchiverProcess } from '../support/archiver-process.ts';
 import { RunProcess } from '../support/run-process.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until, wallClockMs } from '../support/until.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const root = new TempCluster();
 const processes: (ArchiverProcess | RunProcess)[] = [];
@@ -144,6 +145,7 @@ it('the credential that helm test leaves holds up no rotation, and the next test
     enrol(
       {
         directory: root.path(directory),
+        features: CLUSTER_FEATURES,
         members: parseMemberList(members),
         key: keyOfToken(readFileSync(root.path('token'), 'utf8')),
         name: SMOKE_TEST_OFFER.name,

@@ -19,12 +19,16 @@ import { chooseCluster, locateCluster } from '../../src/core/cluster/directory/f
 import { OmnikvError } from '../../src/core/base/errors.ts';
 import { RecordedWorkload } from '../../src/lab/load/recorded-workload.ts';
 import { nodeRandom } from '../../src/core/base/platform/node/node-random.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const CALLERS = 4;
 /** The pause of a caller between two requests. */
 const PAUSE_MS = Number(process.argv[3]);
 
-const client = await connectToCluster(locateCluster(chooseCluster({})), { deadlineMs: 3_000 });
+const client = await connectToCluster(
+  locateCluster({ ...chooseCluster({}), features: CLUSTER_FEATURES }),
+  { deadlineMs: 3_000 },
+);
 const lines = [];
 const recorded = startRecording({ writeLine: (line) => lines.push(line) })(client);
 const workload = new RecordedWorkload(

@@ -14,6 +14,7 @@ import { initCluster } from '../../src/core/cluster/index.ts';
 import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { openHandle, type Client } from './handle.ts';
 import { PATIENT_MS } from './patient-timeout.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const ENTRY = fileURLToPath(new URL('../../dist/core/server/main.bundle.cjs', import.meta.url));
 const WAIT = { timeout: 60_000, interval: 10 };
@@ -40,7 +41,7 @@ export class ServerCluster {
   static async init(directory: string, nodeCount: number): Promise<ServerCluster> {
     const environment = { temporaryDirectory: tmpdir() };
     const options = { directory, nodeCount, mode: 'new', environment } as const;
-    const { clusterId, pids } = await initCluster(options);
+    const { clusterId, pids } = await initCluster({ ...options, features: CLUSTER_FEATURES });
     const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
     return new ServerCluster(layout, clusterId, pids);
   }

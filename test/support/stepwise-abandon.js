@@ -14,9 +14,10 @@ import {
   NO_PROVISIONER,
   reach,
 } from '../../src/core/cluster/index.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 const [wanted, ...named] = process.argv.slice(2);
-const cluster = reach(locateCluster(chooseCluster({})));
+const cluster = reach(locateCluster({ ...chooseCluster({}), features: CLUSTER_FEATURES }));
 let stop;
 
 async function at(step) {

@@ -57,7 +57,7 @@ try {
   else {
     const { kind, record } = await new SurvivorRescue(
       manage(findCluster({ features: CLUSTER_FEATURES, directory })),
-      options,
+      { ...options, features: CLUSTER_FEATURES },
     ).run();
     print(`${kind} ${record?.source ?? ''}`);
   }

@@ -21,8 +21,6 @@ import { freePorts } from '../../../bench/ports.ts';
 import { guardNewCluster, guardNewFile, hidePath } from '../../../src/cli/base/publish-guard.ts';
 import { guardArchive } from '../../../src/features/backup/cli/archive-guard.ts';
 import { packagePath } from '../../../src/core/base/package-path.ts';
-import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
-import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import {
   findHiddenFiles,
   ignorePath,
@@ -42,7 +40,11 @@ function project(files: Readonly<Record<string, string>>) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), text);
   }
-  return { directory, read: (path: string) => readFileSync(join(directory, path), 'utf8') };
+  return {
+    ...placeAt(directory, CLUSTER_FEATURES),
+    directory,
+    read: (path: string) => readFileSync(join(directory, path), 'utf8'),
+  };
 }
 
 const PACKAGE = { 'package.json': '{"name":"shop"}' };
@@ -110,7 +112,10 @@ it.each<[string, string, Record<string, string>]>([
   ['a workspace', 'app/', { ...PACKAGE, 'app/package.json': '{}' }],
 ])('in %s, at most ten lines to commit hide every private file', (_, inner, files) => {
   const root = project(files);
-  const place = { directory: join(root.directory, inner) };
+  const place = {
+    ...placeAt(join(root.directory, inner), CLUSTER_FEATURES),
+    directory: join(root.directory, inner),
+  };
   writeIgnoreFiles(place);
   writeIgnoreFiles(place);
   refreshIgnoreFiles(place);
@@ -161,9 +166,8 @@ it('hides a cluster in a subdirectory from Yarn, and removes those files with th
 });
 
 it("stages no ignore file that a rescue would copy over the user's", () => {
-  const layout = new ClusterLayout({ directory: project(PACKAGE).directory, fileSystem });
-  const staged = stagedLayout({ layout, fileSystem });
-  writeIgnoreFiles(staged);
+  const staged = stagedLayout(project(PACKAGE));
+  writeIgnoreFiles(placeAt(staged.directory, CLUSTER_FEATURES));
   expect(readdirSync(staged.directory)).toEqual(['.gitignore']);
 });
 
@@ -204,7 +208,7 @@ it('gives every build context above it the lines, and removes nothing outside it
     'var/.containerignore': '*\n!kv',
     'var/kv/.gitignore': '',
   });
-  const place = { directory: join(directory, 'var/kv') };
+  const place = placeAt(join(directory, 'var/kv'), CLUSTER_FEATURES);
   writeIgnoreFiles(place);
   expect(read('.dockerignore')).toContain('\n/var/kv/tls/ca.key\n');
   expect(read('var/.containerignore')).toMatch(/^\*\n!kv\n[^]*\n\/kv\/data\/node\[0-9\]\*\/\n/);

@@ -29,6 +29,7 @@ import { configurePort } from '../../../src/features/redis/cluster/port-setup.ts
 import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
 import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { WITH_GATEWAY } from '../../../src/features/redis/cluster/feature.ts';
 
 const environment = FAKE_ENVIRONMENT;
 const made: FakeCluster[] = [];
@@ -135,30 +136,28 @@ describe('init', () => {
 
   it('adds a Redis gateway to an existing cluster, and keeps its files', async () => {
     const { directory, cluster } = await create();
-    await expect(
-      extendCluster({ features: CLUSTER_FEATURES, hasRedis: true, directory, nodeCount: 5 }),
-    ).rejects.toMatchObject({
+    const options = {
+      features: CLUSTER_FEATURES,
+      additions: [WITH_GATEWAY],
+      remedy: 'omit --nodes',
+    };
+    await expect(extendCluster({ ...options, directory, nodeCount: 5 })).rejects.toMatchObject({
       code: 'OMNIKV_CLUSTER_EXISTS',
-      suggestions: [expect.not.stringContaining('--force')],
+      suggestions: ['omit --nodes'],
     });
     const { clusterId, layout } = cluster;
-    expect(
-      await extendCluster({ features: CLUSTER_FEATURES, hasRedis: true, directory }),
-    ).toMatchObject({
+    expect(await extendCluster({ ...options, directory })).toMatchObject({
       clusterId,
       isAdded: true,
     });
     writeFileSync(layout.redisConfigFile, '# mine');
-    expect(
-      await extendCluster({ features: CLUSTER_FEATURES, hasRedis: true, directory, nodeCount: 3 }),
-    ).toMatchObject({
+    expect(await extendCluster({ ...options, directory, nodeCount: 3 })).toMatchObject({
       isAdded: false,
     });
     expect(readFileSync(layout.redisConfigFile, 'utf8')).toBe('# mine');
     expect(
       await extendCluster({
-        features: CLUSTER_FEATURES,
-        hasRedis: true,
+        ...options,
         directory: empty().directory,
       }),
     ).toBeUndefined();

@@ -465,7 +465,8 @@ describe.each(['config', 'tls'])('a copy that links to the %s/ of its original',
       `shares ${name}`,
     );
     await expect(COMMANDS.force(second)).rejects.toThrow(`shares ${name}`);
-    const completeArchive = () => Promise.resolve(() => Promise.resolve(false));
+    const completeArchive = () =>
+      Promise.resolve({ location: undefined, isComplete: () => Promise.resolve(false) });
     await expect(destroyCluster(open(second), { completeArchive })).rejects.toThrow(
       `shares ${name}`,
     );

@@ -23,7 +23,6 @@ import {
   ensureAuthority,
   readAuthority,
 } from '../../../src/features/hosts/certificates/index.ts';
-import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { writeSettings } from '../../../src/core/cluster/directory/cluster-files.ts';
 import {
@@ -41,6 +40,8 @@ import { FakeCluster } from '../../support/fake-cluster.ts';
 import { addForeignFiles } from '../../support/foreign-files.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 import { placeAt } from '../../../src/core/cluster/directory/find-cluster.ts';
+import { WITH_GATEWAY } from '../../../src/features/redis/cluster/feature.ts';
+import type { InitClusterOptions } from '../../../src/core/cluster/init-cluster.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 const NETWORK = { network: { listen: ADDRESS, advertise: ADDRESS } };
@@ -53,13 +54,13 @@ function project() {
     root,
     directory,
     path,
-    place: { layout: new ClusterLayout({ directory, fileSystem }), fileSystem },
+    place: placeAt(directory, CLUSTER_FEATURES),
     read: (name: string) => readFileSync(path(name), 'utf8'),
     write(name: string, text: string) {
       mkdirSync(dirname(path(name)), { recursive: true });
       writeFileSync(path(name), text);
     },
-    init: (more = {}) =>
+    init: (more: Partial<InitClusterOptions> = {}) =>
       initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new', ...more }),
     destroy: () => destroyCluster(findCluster({ features: CLUSTER_FEATURES, directory })),
     files: () =>
@@ -78,8 +79,8 @@ it.each(
   const { directory, init, files } = project();
   const describe = addForeignFiles(directory, [name]);
   const before = describe();
-  for (const mode of ['new', 'replace']) {
-    await expect(init({ ...NETWORK, hasRedis: true, mode })).rejects.toMatchObject({
+  for (const mode of ['new', 'replace'] as const) {
+    await expect(init({ ...NETWORK, additions: [WITH_GATEWAY], mode })).rejects.toMatchObject({
       code: 'OMNIKV_CLUSTER_EXISTS',
       message: expect.stringContaining(`${name.replace('/report', '')} does not belong`) as string,
       suggestions: [expect.stringContaining('--dir')],
@@ -105,7 +106,7 @@ describe('a damaged or edited file still belongs to the cluster', () => {
   it.each(Object.keys(DAMAGE))('--force and destroy clear files that were %s', async (how) => {
     const { init, destroy, read, write, files, directory } = project();
     const damage = (name: string) => write(name, DAMAGE[how]!(read(name)));
-    await init({ ...NETWORK, hasRedis: true });
+    await init({ ...NETWORK, additions: [WITH_GATEWAY] });
     for (const name of [
       'config/cluster.toml',
       ...NAMES.filter((each) => each !== 'config/node1.toml'),
@@ -139,6 +140,26 @@ describe('a damaged or edited file still belongs to the cluster', () => {
     const { write, place, path } = project();
     write(name, text);
     expect(ownerOf(place, path(name))).toBe(owner);
+  });
+});
+
+describe('without features', () => {
+  const THEIRS = ['config/backup.toml', 'config/redis.toml', 'tls/ca.key', 'tls/ca.pem'];
+
+  it("--force and destroy leave the features' files as they are", async () => {
+    const { init, read, write, directory } = project();
+    await init({ ...NETWORK, additions: [WITH_GATEWAY] });
+    write('config/backup.toml', 'location = "/mnt/archive"');
+    const before = THEIRS.map(read);
+    await init({ features: [], mode: 'replace' });
+    const { keptPaths } = await destroyCluster(findCluster({ directory, features: [] }));
+    expect([keptPaths.toSorted(), THEIRS.map(read)]).toEqual([THEIRS, before]);
+  });
+
+  it('init does not take the place of a rescue that is still to be completed', async () => {
+    const { init, write } = project();
+    write('data/rescue/committed.json', '{"aside":"data.old-20270101T000000"}');
+    await expect(init({ features: [] })).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_EXISTS' });
   });
 });
 

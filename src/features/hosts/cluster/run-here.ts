@@ -9,14 +9,11 @@
 import { createRequire } from 'node:module';
 
 import { advice, launch, omnikv, startNodes, stopNodes } from '../../../core/base/advice/index.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
 import type { PlacementFlags } from '../../../core/config/placement.ts';
-import type { RedisConfig } from '../../../core/config/redis-config.ts';
 import { formatEndpoint } from '../../../core/base/endpoint.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { packageVariables } from '../../../core/base/platform/programs/own-programs.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
-import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import type { Companion, Restart } from '../../../core/base/companion.ts';
 import type { Replacer } from '../../../core/base/live-node.ts';
 import { ensureDirectory } from '../../../core/cluster/directory/cluster-files.ts';
@@ -26,7 +23,6 @@ import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts'
 import { refreshIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
 import { prepareSocketDirectory } from '../../../core/cluster/directory/socket-directory.ts';
 import { requireValid } from '../../../core/cluster/directory/validate-cluster.ts';
-import { ignoreSuccessor } from '../../backup/cluster/ignore-successor.ts';
 import { checkCopy } from '../../../core/cluster/processes/copied-cluster.ts';
 import { dataError } from '../../../core/cluster/processes/launch-nodes.ts';
 import { inspectNodes, isLive } from '../../../core/cluster/processes/node-process.ts';
@@ -42,13 +38,15 @@ export interface RunHereOptions {
   readonly founding?: Founding | undefined;
   /** Undefined if this process cannot start again. */
   readonly restart?: Restart | undefined;
-  /** The value of `--ignore-successor`. */
-  readonly ignoredSuccessor?: string | undefined;
-  /** The flags of the gateway, if `--redis` was given. */
-  readonly redis?: { readonly flags: RedisConfig; readonly logger: Logger } | undefined;
-  /** `flags` is undefined without `--backup`, and `config/backup.toml` then decides alone. */
-  readonly backup?: { readonly flags: BackupConfig | undefined; readonly logger: Logger };
+  /** Runs after the checks, while the node's data is still closed. */
+  readonly onChecked: (cluster: Cluster, pid: number) => void;
+  /** Undefined without `--redis`. */
+  readonly superviseGateway: Supervise | undefined;
+  readonly superviseArchiver: Supervise;
 }
+
+/** Starts a companion of the node `pid`. The paths of `cluster` outlive a directory of links. */
+type Supervise = (cluster: Cluster, pid: number) => Promise<Companion>;
 
 /** The exports of `server/main.ts`. */
 interface NodeProgram {
@@ -81,11 +79,11 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const pid = chooseNode(cluster, options.pid);
   const { script: entry } = await findServer(cluster);
   await prepare(cluster, pid);
-  ignoreSuccessor(cluster, [pid], options.ignoredSuccessor);
+  options.onChecked(cluster, pid);
   if (founding !== undefined) await requireAddress(cluster, pid, founding.address);
   const lasting = withResolvedLinks(cluster);
-  const gateway = options.redis && (await superviseGateway(lasting, pid, options.redis));
-  const archiver = options.backup && (await superviseArchiver(lasting, options.backup));
+  const gateway = await options.superviseGateway?.(lasting, pid);
+  const archiver = await options.superviseArchiver(lasting, pid);
   const { directory } = cluster.layout;
   // The node's bundle cannot see how this process was started.
   Object.assign(process.env, packageVariables());
@@ -104,7 +102,7 @@ export async function runHere(cluster: Cluster, options: RunHereOptions): Promis
   const earlier = NODE_SIGNALS.map((signal) => [signal, process.listeners(signal)] as const);
   const program = createRequire(entry)(entry) as NodeProgram;
   if (gateway !== undefined) program.attachGateway(gateway);
-  if (archiver !== undefined) program.attachArchiver(archiver);
+  program.attachArchiver(archiver);
   if (founding?.replacer !== undefined) program.allowReplacement(founding.replacer);
   if (options.restart !== undefined)
     program.allowRestart(options.restart, { onDamage: founding?.restartsOnDamage === true });
@@ -119,24 +117,6 @@ function placementArguments({ zone, leaderPriority, leaderZone }: PlacementFlags
   return Object.entries(flags).flatMap(([name, value]) => {
     return value === undefined ? [] : [`--${name}=${value}`];
   });
-}
-
-async function superviseGateway(
-  cluster: Cluster,
-  pid: number,
-  { flags, logger }: NonNullable<RunHereOptions['redis']>,
-): Promise<Companion> {
-  const { startSupervisedGateway } = await import('../../redis/cluster/gateway-supervisor.ts');
-  const layout = cluster.layout.withGateway(cluster.pids.length > 1 ? `redis${pid}` : 'redis');
-  return await startSupervisedGateway({ ...cluster, layout }, flags, logger);
-}
-
-async function superviseArchiver(
-  cluster: Cluster,
-  { flags, logger }: NonNullable<RunHereOptions['backup']>,
-): Promise<Companion> {
-  const { startSupervisedArchiver } = await import('../../backup/cluster/archiver-supervisor.ts');
-  return startSupervisedArchiver(cluster, flags, logger);
 }
 
 function chooseNode({ pids, layout }: Cluster, pid: number | undefined): number {

@@ -17,10 +17,13 @@ const IDLE_EXIT_MS = 200;
 
 /** Rejects if the settings are invalid, or if a first start that waits for no other gateway fails. */
 export async function startSupervisedGateway(
-  cluster: Cluster,
+  directory: Cluster,
+  pid: number,
   flags: RedisConfig,
   logger: Logger,
 ): Promise<Companion> {
+  const name = directory.pids.length > 1 ? `redis${pid}` : 'redis';
+  const cluster = { ...directory, layout: directory.layout.withGateway(name) };
   let settings = gatewaySettings(cluster, flags);
   const other = await findGateway(cluster);
   if (other !== undefined && !other.isSupervised) {
@@ -36,7 +39,6 @@ export async function startSupervisedGateway(
     }
     return settings;
   };
-  const name = cluster.layout.gatewayName;
   const supervisor = new CompanionSupervisor({
     cluster,
     kind: GATEWAY,

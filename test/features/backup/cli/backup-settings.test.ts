@@ -9,6 +9,7 @@ import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform
 import { storeFlags } from '../../../../src/features/backup/cluster/archiver-supervisor.ts';
 import type { Cluster } from '../../../../src/core/cluster/index.ts';
 import { variableChanges } from '../../../../src/features/backup/archive/backup-access.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 function directoryWith(settings: string): Cluster {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-settings-'));
@@ -16,7 +17,7 @@ function directoryWith(settings: string): Cluster {
   const layout = new ClusterLayout({ directory, fileSystem });
   mkdirSync(layout.configDirectory);
   writeFileSync(layout.backupConfigFile, settings);
-  return { fileSystem, layout } as Cluster;
+  return { fileSystem, layout, features: CLUSTER_FEATURES } as Cluster;
 }
 
 it.each([

@@ -13,6 +13,7 @@ import type { Cluster } from '../../../../src/core/cluster/directory/cluster-han
 import { MountGuard } from '../../../../src/features/backup/archive/mount-guard.ts';
 import { DirectoryStore } from '../../../../src/features/backup/object-store/directory-store.ts';
 import type { ObjectStore } from '../../../../src/features/backup/object-store/store.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 function newLayout(): ClusterLayout {
   const directory = mkdtempSync(join(tmpdir(), 'omnikv-disks-'));
@@ -27,11 +28,16 @@ it('waits for the disk although an archive is under its mount point, until that 
   const place = join(layout.directory, 'mount');
   for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
   writeFileSync(join(place, 'old.snapshot'), '');
-  storeMountPoint(layout, place, place);
-  const cluster: Partial<Cluster> = { layout, pids: [1], clusterId: 'c' };
+  storeMountPoint({ layout, features: CLUSTER_FEATURES }, place, place);
+  const cluster: Partial<Cluster> = {
+    layout,
+    features: CLUSTER_FEATURES,
+    pids: [1],
+    clusterId: 'c',
+  };
   const guard = new MountGuard(cluster as Cluster, place);
   await expect(guard.check()).rejects.toThrow('--accept-disk');
-  expect(storeMountPoint(layout, place, undefined)).toBe(place);
+  expect(storeMountPoint({ layout, features: CLUSTER_FEATURES }, place, undefined)).toBe(place);
   await expect(guard.check()).resolves.toBeUndefined();
 });
 
@@ -45,8 +51,13 @@ it.each<[string, (store: ObjectStore) => Promise<unknown>]>([
   const layout = newLayout();
   const place = join(layout.directory, 'mount');
   for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
-  storeMountPoint(layout, place, place);
-  const cluster: Partial<Cluster> = { layout, pids: [1], clusterId: 'c' };
+  storeMountPoint({ layout, features: CLUSTER_FEATURES }, place, place);
+  const cluster: Partial<Cluster> = {
+    layout,
+    features: CLUSTER_FEATURES,
+    pids: [1],
+    clusterId: 'c',
+  };
   const guard = new MountGuard(cluster as Cluster, place);
   vi.spyOn(guard, 'check').mockResolvedValueOnce();
   await expect(call(guard.protect(new DirectoryStore(place)))).rejects.toThrow('is not mounted');
@@ -54,9 +65,11 @@ it.each<[string, (store: ObjectStore) => Promise<unknown>]>([
 
 it('keeps the recorded format, and forgets one archive without the others', () => {
   const layout = newLayout();
-  storeMountPoint(layout, '/mnt/backup/shop', '/mnt/backup');
-  storeMountPoint(layout, '/media/usb', '/media/usb');
-  expect(storeMountPoint(layout, '/media/usb', undefined)).toBe('/media/usb');
+  storeMountPoint({ layout, features: CLUSTER_FEATURES }, '/mnt/backup/shop', '/mnt/backup');
+  storeMountPoint({ layout, features: CLUSTER_FEATURES }, '/media/usb', '/media/usb');
+  expect(storeMountPoint({ layout, features: CLUSTER_FEATURES }, '/media/usb', undefined)).toBe(
+    '/media/usb',
+  );
   const fixture = new URL('../../../fixtures/backup.disks', import.meta.url);
   expect(readFileSync(layout.backupDisksFile)).toEqual(readFileSync(fixture));
   expect([...readMountPoints(layout)]).toEqual([['/mnt/backup/shop', '/mnt/backup']]);

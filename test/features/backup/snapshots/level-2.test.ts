@@ -25,6 +25,7 @@ import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.t
 import { timeLeftMs } from '../../../../src/core/store/kv/model/expiry.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { ROOT } from '../../../style/sources.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-2');
 const BACKUP = join(FIXTURE, 'state.backup');
@@ -70,6 +71,7 @@ describe('a restore', () => {
       mode: 'new',
       nowMs,
       keepsDeadlines,
+      features: CLUSTER_FEATURES,
     } as const;
     const report = await restoreCluster(options).finally(() => source.close());
     return { counts: report.state, source: await nodeSource(join(directory, 'data')) };

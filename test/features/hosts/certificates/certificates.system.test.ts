@@ -27,9 +27,13 @@ import {
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { listOwn } from '../../../../src/core/cluster/directory/own-files.ts';
+import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
 
 function keysOf(of: ClusterLayout): string[] {
-  const own = listOwn({ layout: of, fileSystem: nodeFileSystem }, 'cluster');
+  const own = listOwn(
+    { layout: of, fileSystem: nodeFileSystem, features: CLUSTER_FEATURES },
+    'cluster',
+  );
   return own.filter(({ name }) => name.startsWith('tls/')).map(({ path }) => path);
 }
 
