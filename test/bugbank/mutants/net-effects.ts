@@ -71,7 +71,7 @@ export const NET_EFFECT_MUTANTS: readonly Mutant[] = [
     takenFrom: 'rule G54',
     edits: [
       {
-        file: 'src/core/store/kv/redis/content-codec.ts',
+        file: 'src/core/store/kv/redis/effect-codec.ts',
         find: '!isCanonical(type, content)',
         replace: 'false',
       },

@@ -19,13 +19,15 @@ import {
 import { NodeDirectFiles } from './linux/direct-files.ts';
 import { linuxDirectoryGuard, namedGuard } from './linux/directory-guard.ts';
 import { readAbstractGuards } from './linux/guard-holders.ts';
-import { readHeldBytes } from './linux/resident-memory.ts';
+import {
+  readHeldBytes,
+  readMountPoints,
+  readOomKillCount,
+  readOpenFileLimit,
+} from './linux/proc-files.ts';
 import { closeInheritedFiles, inheritableFiles } from './linux/inherited-files.ts';
 import { NodeLargeFiles } from './linux/large-files.ts';
-import { readMountPoints } from './linux/mount-points.ts';
 import { networkDiskOf } from './linux/network-disk.ts';
-import { readOomKillCount } from './linux/oom-kills.ts';
-import { readOpenFileLimit } from './linux/open-file-limit.ts';
 import { linuxProcessList } from './linux/process-list.ts';
 import { linuxProcesses, readProcessStat } from './linux/processes.ts';
 import { setLowPriority } from './linux/session-priority.ts';

@@ -4,8 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 
 import type { SupervisedAudience, Supervision } from '../advice/index.ts';
-import { readContainerId } from './linux/container-id.ts';
-import { readServiceUnit } from './linux/service-unit.ts';
+import { readContainerId, readServiceUnit } from './linux/proc-files.ts';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {
   const { KUBERNETES_SERVICE_HOST, NOTIFY_SOCKET, INVOCATION_ID } = process.env;

@@ -7,7 +7,6 @@
 import type { Message, MessageBody } from '../omnipaxos/model/messages.ts';
 import type { Ballot } from '../omnipaxos/model/ballot.ts';
 import { isPlainData } from '../storage/format/copy-value.ts';
-import { copyOnRead, unreadEntries } from './unread-entries.ts';
 
 export type Copy<T> = (entry: T) => T;
 
@@ -107,4 +106,51 @@ function fieldsOfInstance(instance: object): Record<string, unknown> {
     names.push(...Object.getOwnPropertyNames(holder));
   }
   return Object.fromEntries(names.map((name) => [name, Reflect.get(instance, name)]));
+}
+
+interface WithEntries<T> {
+  readonly entries: readonly T[];
+}
+
+interface Unread {
+  readonly entries: readonly unknown[];
+  readonly get: () => unknown;
+}
+
+/**
+ * The outgoing messages whose entries are copied only when the program reads them.
+ *
+ * If a program passes such a message to another server in the same process without reading or
+ * replacing its entries, it cannot have a reference to them. The receiver then shares them with the
+ * sender, which is safe because no server changes an entry.
+ */
+const UNREAD = new WeakMap<object, Unread>();
+
+/**
+ * Turns `body.entries` into an accessor that copies the entries on first use. The accessor is an
+ * own, enumerable property, so JSON, `structuredClone` and object spread all see the copy.
+ */
+function copyOnRead<T>(body: WithEntries<T>, copy: (entries: readonly T[]) => readonly T[]): void {
+  let { entries } = body;
+  const set = (given: readonly T[]): void => {
+    entries = given;
+    UNREAD.delete(body);
+  };
+  const get = (): readonly T[] => {
+    if (UNREAD.has(body)) set(copy(entries));
+    return entries;
+  };
+  UNREAD.set(body, { entries, get });
+  Object.defineProperty(body, 'entries', { get, set });
+}
+
+/**
+ * Returns the sender's own entries if `body` went through `copyOnRead` and the program has not read,
+ * assigned, redefined or deleted them since. The caller must not change or expose them.
+ */
+function unreadEntries<T>(body: WithEntries<T>): readonly T[] | undefined {
+  const unread = UNREAD.get(body);
+  if (unread === undefined) return undefined;
+  const isIntact = Reflect.getOwnPropertyDescriptor(body, 'entries')?.get === unread.get;
+  return isIntact ? (unread.entries as readonly T[]) : undefined;
 }

@@ -16,8 +16,10 @@ import { packagePath } from '../../../../src/core/base/package-path.ts';
 import { systemError } from '../../../../src/core/base/system-error.ts';
 import { OLDEST_NODE } from '../../../../src/core/base/platform/node/node-version.ts';
 import { firstNodeOf } from '../../../../src/core/base/platform/programs/find-node.ts';
-import { EXEC_PROGRAM } from '../../../../src/core/base/platform/programs/own-programs.ts';
-import { findPackageLink } from '../../../../src/core/base/platform/programs/package-link.ts';
+import {
+  EXEC_PROGRAM,
+  findPackageLink,
+} from '../../../../src/core/base/platform/programs/own-programs.ts';
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-programs-')));
 const at = (path: string) => join(directory, path);

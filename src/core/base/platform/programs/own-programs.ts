@@ -3,17 +3,17 @@
  * an upgrade or a deployment may remove the ones that it was started from.
  */
 
+import { readlinkSync, realpathSync } from 'node:fs';
 import { access } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 
 import { advice, UPGRADE_NODES } from '../../advice/index.ts';
-import { OmnikvError } from '../../errors.ts';
+import { attempt, OmnikvError } from '../../errors.ts';
 import { packagePath } from '../../package-path.ts';
 import { workingDirectory } from '../surroundings.ts';
 import { OLDEST_NODE } from '../node/node-version.ts';
 import { otherRuntime } from '../node/other-runtime.ts';
 import { findNode, type FoundNode } from './find-node.ts';
-import { findPackageLink } from './package-link.ts';
 
 export interface OwnProgram extends FoundNode {
   readonly script: string;
@@ -88,4 +88,41 @@ function removed(message: string): OmnikvError {
       advice`Restart that process from the present installation. If it is a node: ${UPGRADE_NODES}`,
     ],
   });
+}
+
+interface Start {
+  /** `process.argv[1]`, which is omnikv's launcher or the user's program. */
+  readonly script: string;
+  readonly workingDirectory: string;
+  /** `$PWD`, the working directory with its links unresolved. */
+  readonly shellDirectory: string;
+  /** The link of the parent process. */
+  readonly inherited?: string | undefined;
+}
+
+const PLACES = ['.', 'node_modules/omnikv', 'lib/node_modules/omnikv'];
+
+/**
+ * Finds the symbolic link through which omnikv was started, such as a deployment's `current` or
+ * pnpm's `node_modules/omnikv`. Node.js resolves such links, but only the link still leads to
+ * omnikv once the old release has been removed.
+ *
+ * Returns another path that leads to `root` now. No other copy of omnikv is trusted later, because
+ * child processes get passwords and the authority's key.
+ */
+export function findPackageLink(root: string, start: Start): string | undefined {
+  const { script, workingDirectory, shellDirectory, inherited = root } = start;
+  const typed = resolve(shellDirectory, relative(workingDirectory, script));
+  const target = resolve(dirname(script), attempt(() => readlinkSync(script)) ?? script);
+  const directories = new Set([typed, script, target, shellDirectory].flatMap(pathsDownTo));
+  const paths = [...directories].flatMap((each) => PLACES.map((place) => join(each, place)));
+  return [inherited, ...paths].find(
+    (path) => path !== root && attempt(() => realpathSync.native(path)) === root,
+  );
+}
+
+/** The shortest comes first, because a longer path is more likely to contain a version. */
+function pathsDownTo(path: string): string[] {
+  const parent = dirname(path);
+  return parent === path ? [path] : [...pathsDownTo(parent), path];
 }

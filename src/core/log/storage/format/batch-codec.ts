@@ -7,14 +7,10 @@
  * newer version may have written (D4).
  */
 
+import type { Configuration } from '../../../base/membership.ts';
 import type { Ballot } from '../../omnipaxos/model/ballot.ts';
 import type { StorageOperation, StoredState } from '../../omnipaxos/model/storage-port.ts';
 import { MAX_PID } from '../../../base/limits.ts';
-import {
-  configurationBytes,
-  readConfiguration,
-  writeConfiguration,
-} from './configuration-codec.ts';
 import { readU32, readU64, writeU32, writeU64 } from './little-endian.ts';
 import { RECORD_HEADER_BYTES, type RecordDraft } from './record.ts';
 import type { StateOperation } from './stored-state.ts';
@@ -124,7 +120,7 @@ function operationBytes(operation: EncodedOperation): number {
  *   setPromise, setAcceptedRound, setDecidedRound: a ballot of 32 bytes
  *   setDecidedIdx:    idx u64
  *   setSnapshot:      snapshotIdx u64 | compactedIdx u64
- *   setConfiguration: see configuration-codec.ts
+ *   setConfiguration: see `MEMBERS_OFFSET`
  */
 export function batchBodyBytes(operations: readonly EncodedOperation[]): number {
   return operations.reduce((bytes, operation) => bytes + operationBytes(operation), COUNT_BYTES);
@@ -367,5 +363,50 @@ export function readStateBody(
     snapshotIdx,
     compactedIdx,
     ...(configuration === undefined ? {} : { configuration }),
+  };
+}
+
+/**
+ * A configuration has the members and the quorum sizes:
+ *
+ *  0 configurationId u64 | 8 sinceIdx u64 | 16 lastPid u32 | 20 readQuorumSize u32
+ * 24 writeQuorumSize u32 | 28 member count u32 | 32 count × pid u32
+ */
+const MEMBERS_OFFSET = 32;
+const PID_BYTES = 4;
+
+function configurationBytes({ members }: Configuration): number {
+  return MEMBERS_OFFSET + members.length * PID_BYTES;
+}
+
+function writeConfiguration(bytes: Uint8Array, at: number, value: Configuration): void {
+  writeU64(bytes, at, value.configurationId);
+  writeU64(bytes, at + 8, value.sinceIdx);
+  writeU32(bytes, at + 16, value.lastPid);
+  writeU32(bytes, at + 20, value.readQuorumSize);
+  writeU32(bytes, at + 24, value.writeQuorumSize);
+  writeU32(bytes, at + 28, value.members.length);
+  value.members.forEach((pid, i) => {
+    writeU32(bytes, at + MEMBERS_OFFSET + i * PID_BYTES, pid);
+  });
+}
+
+/** Returns undefined if the configuration is invalid or extends past `end`. */
+function readConfiguration(bytes: Uint8Array, at: number, end: number): Configuration | undefined {
+  if (at + MEMBERS_OFFSET > end) return undefined;
+  const count = readU32(bytes, at + 28);
+  if (count === 0 || at + MEMBERS_OFFSET + count * PID_BYTES > end) return undefined;
+  const configurationId = readU64(bytes, at);
+  const sinceIdx = readU64(bytes, at + 8);
+  if (!Number.isSafeInteger(configurationId) || !Number.isSafeInteger(sinceIdx)) return undefined;
+  return {
+    configurationId,
+    members: Array.from({ length: count }, (_, i) =>
+      readU32(bytes, at + MEMBERS_OFFSET + i * PID_BYTES),
+    ),
+    readQuorumSize: readU32(bytes, at + 20),
+    writeQuorumSize: readU32(bytes, at + 24),
+    sinceIdx,
+    lastPid: readU32(bytes, at + 16),
   };
 }

@@ -5,14 +5,18 @@
  * never change, or an old log would replay to another state.
  */
 
+import { hasEqualBytes } from '../../../base/bytes.ts';
 import { timeLeftMs } from '../model/expiry.ts';
 import { MAX_TTL_MS } from '../model/format-constants.ts';
 import type { KeySpace } from '../model/key-space.ts';
-import { isI64 } from '../model/signed.ts';
-import type { Value } from '../model/value.ts';
+import { isI64, parseI64 } from '../model/signed.ts';
+import { isEqualValue, type Value } from '../model/value.ts';
 import type { Guard } from './guard.ts';
 import type { Add, Copy, Prolong } from './redis-statements.ts';
-import { hasSameBytes, i64OfValue, valueOfI64 } from './redis-values.ts';
+
+const MAX_I64_LENGTH = 20;
+
+const encoder = new TextEncoder();
 
 /** The members of `StatementReply` that these statements return. */
 type OldReply =
@@ -78,4 +82,28 @@ function add(keys: KeySpace, { key, by }: Add, index: number): OldReply {
 
 function ttlOf(keys: KeySpace, key: string, nowMs: number): number | undefined {
   return timeLeftMs(keys.expiryOf(key), nowMs);
+}
+
+/**
+ * The signed 64-bit integer that a value of any kind spells, or undefined if it spells none. For Redis,
+ * the number 5 and the string "5" are the same.
+ */
+function i64OfValue({ kind, value }: Value): bigint | undefined {
+  if (kind === 'u64') return isI64(value) ? value : undefined;
+  if (value.length > MAX_I64_LENGTH) return undefined;
+  return parseI64(kind === 'text' ? value : String.fromCharCode(...value));
+}
+
+/** A negative integer is stored as a string, because the store's numbers are unsigned. */
+function valueOfI64(number: bigint): Value {
+  return number < 0n ? { kind: 'text', value: number.toString() } : { kind: 'u64', value: number };
+}
+
+/** Compares a number by its decimal digits, and a string by its UTF-8. */
+function hasSameBytes(a: Value, b: Value): boolean {
+  return a.kind === b.kind ? isEqualValue(a, b) : hasEqualBytes(bytesOf(a), bytesOf(b));
+}
+
+function bytesOf({ kind, value }: Value): Uint8Array {
+  return kind === 'bytes' ? value : encoder.encode(value.toString());
 }

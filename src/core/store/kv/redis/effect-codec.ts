@@ -8,6 +8,7 @@ import { ByteReader } from '../../../base/codec/byte-reader.ts';
 import { readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
 import { ByteWriter } from '../../../base/codec/byte-writer.ts';
 import { DecodeFailure } from '../../../base/codec/decode-failure.ts';
+import { oneOf } from '../../../base/codec/fields.ts';
 import { readTtl, writeTtl } from '../model/expiry.ts';
 import {
   MAX_EVENT_NAME_BYTES,
@@ -18,9 +19,12 @@ import {
   SAVED_NOTES_DATABASE,
 } from '../model/format-constants.ts';
 import { MAX_UNPAGED_BYTES } from '../model/paged-string.ts';
-import { readContent, writeContent } from './content-codec.ts';
+import { NO_CONTENT, type SmallContent } from './collections/leaf.ts';
+import { compareMembers } from './collections/member-set.ts';
+import { PackedTree } from './collections/packed-tree.ts';
 import { formatOfEdit, formatOfTag, readElement } from './model/edit-codec.ts';
 import type { Edit, Effect, KeyEffect } from './model/effect.ts';
+import { smallFormatOf } from './model/values.ts';
 
 /** An `edit` has the tag of its edit. */
 const TAGS = {
@@ -232,4 +236,43 @@ function writeKeyEffect(writer: ByteWriter, effect: KeyEffect): void {
     case 'edit':
       formatOfEdit(effect.edit).write(writer, effect.edit);
   }
+}
+
+/** The effect that replaces a small collection by its packed leaf. */
+type Content = Extract<Effect, { kind: 'content' }>;
+
+const CONTENT_TYPE = oneOf<Content['type']>(
+  { hash: 1, list: 2, set: 3, zset: 4 },
+  'collection type',
+);
+
+function writeContent(writer: ByteWriter, effect: Content): void {
+  CONTENT_TYPE.write(writer, effect.type);
+  writer.byteString(effect.content.leaf);
+  writer.bool(effect.keepsTtl);
+  writer.uint(effect.takenCount);
+}
+
+function readContent(reader: ByteReader, db: number, key: ByteString): Content {
+  const type = CONTENT_TYPE.read(reader);
+  const leaf = readElement(reader);
+  const content = leaf === '' ? NO_CONTENT : smallFormatOf(type).measure(leaf);
+  if (content === undefined || !isCanonical(type, content))
+    throw new DecodeFailure('an invalid leaf');
+  const keepsTtl = reader.bool();
+  return { kind: 'content', db, key, type, content, keepsTtl, takenCount: reader.uint() };
+}
+
+/** Nodes store the leaf as it is, so it must be one that single edits could have built (G54). */
+function isCanonical(type: Content['type'], content: SmallContent): boolean {
+  if (type === 'list') return true;
+  const format = smallFormatOf(type);
+  if (type !== 'set' && !format.hasUniqueNames(content.leaf)) return false;
+  if (type === 'hash') return true;
+  return new PackedTree(format, content).items().every(({ name, score }, rank, items) => {
+    if (rank === 0) return !Number.isNaN(score);
+    const before = items[rank - 1]!;
+    if (type === 'set') return compareMembers(before.name, name) < 0;
+    return before.score < score || (before.score === score && before.name < name);
+  });
 }

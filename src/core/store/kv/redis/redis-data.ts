@@ -4,7 +4,7 @@
  */
 
 import type { ByteString } from '../../../base/codec/byte-string.ts';
-import { isDue } from '../model/expiry.ts';
+import { isDue, type Expiry } from '../model/expiry.ts';
 import {
   FIRST_STAGING_DATABASE,
   MAX_EXPIRED_PER_ENTRY,
@@ -12,11 +12,12 @@ import {
   REPLACEMENT_DATABASE,
   SETTINGS_DATABASE,
 } from '../model/format-constants.ts';
+import type { StringValue } from '../model/paged-string.ts';
 import { Database, type RedisDatabase } from './database.ts';
 import type { StoredKey } from './directory/key-directory.ts';
 import type { Collection } from './model/effect.ts';
 import { fieldExpiriesOf } from './model/values.ts';
-import { withStagedStrings, type StagedStrings } from './staged-strings.ts';
+import { nativeKeyOf } from './native-keys.ts';
 
 export type { RedisDatabase } from './database.ts';
 export type { RedisEntry } from './directory/record.ts';
@@ -273,4 +274,42 @@ function totalsOf(databases: readonly Database[]): Totals {
     totals.usedBytes += database.usedBytes;
   }
   return totals;
+}
+
+/**
+ * From feature level 8 on, the staging area of database 0 keeps its native strings in a second native
+ * table, so that an exchange can swap the two tables. Commands still see one database.
+ */
+interface StagedStrings {
+  readonly size: number;
+  readonly usedBytes: number;
+  readonly expiries: { readonly size: number };
+  stringOf(key: string): StringValue | undefined;
+  expiryOf(key: string): Expiry;
+  unixTimeOf(key: string): number | undefined;
+  /** Empties the table in constant time. */
+  take(): unknown;
+}
+
+/** The view counts and finds the strings. It does not list them, because no command needs that. */
+function withStagedStrings(rest: RedisDatabase, strings: StagedStrings): RedisDatabase {
+  return {
+    size: rest.size + strings.size,
+    expiringCount: rest.expiringCount + strings.expiries.size,
+    expiringHashCount: rest.expiringHashCount,
+    get usedBytes() {
+      return rest.usedBytes + strings.usedBytes;
+    },
+    get: (key) => {
+      const name = nativeKeyOf(0, key);
+      const value = name === undefined ? undefined : strings.stringOf(name);
+      if (name === undefined || value === undefined) return rest.get(key);
+      return { value, expiry: strings.expiryOf(name), unixMs: strings.unixTimeOf(name) };
+    },
+    sample: (random) => rest.sample(random),
+    poolOf: (isExpiringOnly) => rest.poolOf(isExpiringOnly),
+    page: (cursor, count) => rest.page(cursor, count),
+    queuePage: (cursor, maxCost) => rest.queuePage(cursor, maxCost),
+    expiries: () => rest.expiries(),
+  };
 }

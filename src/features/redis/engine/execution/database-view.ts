@@ -6,6 +6,7 @@ import {
   MAX_REDIS_KEY_BYTES,
   REPLACEMENT_DATABASE,
   SUBSCRIPTIONS_DATABASE,
+  MAX_LONG_TTL_MS,
 } from '../../../../core/store/kv/model/format-constants.ts';
 import type { Page } from '../../../../core/store/kv/redis/collections/collection.ts';
 import type {
@@ -23,7 +24,6 @@ import { bytesIn, conversionWork, type Indexable } from '../commands/common/cost
 import type { Database, Meter, Ttl } from '../model/command.ts';
 import { DiscardError, wrongType } from '../model/errors.ts';
 import { WORK_PER_CHANGE } from './budget.ts';
-import { expireEffect } from './expire-effect.ts';
 import { arePackable, packed } from './packed-edits.ts';
 import { isNative, type RedisOverlay } from './redis-overlay.ts';
 import { checkValueSize } from './size-limits.ts';
@@ -422,4 +422,13 @@ function checkEdit(part: unknown): void {
   else if (typeof part === 'object' && part !== null) {
     for (const name in part) checkEdit((part as Record<string, unknown>)[name]);
   }
+}
+
+/** `ttl` is a number of milliseconds, a `Ttl`, or undefined to remove the expiry. */
+function expireEffect(db: number, key: ByteString, ttl: number | Ttl | undefined): Effect {
+  if (ttl === undefined) return { kind: 'expire', db, key, ttlMs: undefined, unixMs: undefined };
+  const givenMs = typeof ttl === 'number' ? ttl : ttl.ms;
+  const ttlMs = Math.min(Math.max(1, Math.ceil(givenMs)), MAX_LONG_TTL_MS);
+  const keepsTime = typeof ttl !== 'number' && givenMs <= MAX_LONG_TTL_MS;
+  return { kind: 'expire', db, key, ttlMs, unixMs: keepsTime ? ttl.unixMs : undefined };
 }

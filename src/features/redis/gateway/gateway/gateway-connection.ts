@@ -28,14 +28,12 @@ import type { Push, SharedBytes } from '../model/push.ts';
 import { memoryOf } from '../model/units.ts';
 import { Unreadable } from '../pipeline/inbox.ts';
 import type { Pipeline } from '../pipeline/pipeline.ts';
-import { isHttp } from '../resp/http-request.ts';
-import { RequestParser, type RequestError } from '../resp/request-parser.ts';
+import { isHttp, RequestParser, type RequestError } from '../resp/request-parser.ts';
 import type { Tracker } from '../tracking/tracker.ts';
-import { InputBeforeAuth } from './input-before-auth.ts';
+import { InputBeforeAuth, type Unauthenticated } from './unauthenticated.ts';
 import type { MemoryBudget, MemoryUser } from './memory-budget.ts';
 import { ReplyQueue } from './reply-queue.ts';
 import { SocketTimers, type TimedConnection } from './socket-timers.ts';
-import type { Unauthenticated } from './unauthenticated.ts';
 
 export interface ConnectionContext {
   readonly gateway: GatewayState;

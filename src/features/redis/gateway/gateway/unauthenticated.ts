@@ -4,6 +4,8 @@ import type { ByteString } from '../../../../core/base/codec/byte-string.ts';
 import {
   MAX_REDIS_CONNECTIONS_BEFORE_AUTH,
   REDIS_AUTH_TIMEOUT_MS,
+  MAX_REDIS_BYTES_BEFORE_AUTH,
+  MAX_REDIS_COMMANDS_BEFORE_AUTH,
 } from '../../../../core/base/limits.ts';
 import type { Scheduler, Timer } from '../../../../core/base/platform/ports/index.ts';
 
@@ -49,5 +51,24 @@ export class Unauthenticated {
     }
     largest?.keys().next().value!.destroy();
     return largest !== undefined;
+  }
+}
+
+/** Bounds what a client may send, since it connected or reset, while it is not authenticated. */
+export class InputBeforeAuth {
+  sizeBytes = 0;
+  #commandCount = 0;
+
+  get hasTooManyBytes(): boolean {
+    return this.sizeBytes > MAX_REDIS_BYTES_BEFORE_AUTH;
+  }
+
+  /**
+   * Counts one call of the parser, and returns whether the client is within the limits. The bytes
+   * count only when all were parsed, because a large pipeline may follow an AUTH.
+   */
+  admit(hasRequest: boolean): boolean {
+    if (!hasRequest) return !this.hasTooManyBytes;
+    return ++this.#commandCount <= MAX_REDIS_COMMANDS_BEFORE_AUTH;
   }
 }

@@ -20,7 +20,7 @@ export class LargeReads {
 
   /** Resolves to all parts of the answer. Rejects with `OMNIKV_TRANSACTION_TOO_LARGE` beyond the limit. */
   async fetch(firstPart: Uint8Array, firstId: number): Promise<Uint8Array[]> {
-    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+    const { promise: ended, resolve: end }: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#reads.add(ended);
     const partialBytes = Math.min(REDIS_PARTIAL_REPLY_BYTES, this.#maxBytes / 4);
     let sizeBytes = 0;

@@ -341,3 +341,11 @@ export class RequestParser {
 function isLineEnd(chunk: ByteString, at: number, end: number): boolean {
   return at + 1 < end && chunk.charCodeAt(at) === CR && chunk.charCodeAt(at + 1) === LF;
 }
+
+/**
+ * A web page can make a browser post to the port, and the lines of the body would run as inline
+ * commands. Like Redis, the gateway recognises such a request by the lines that precede the body.
+ */
+export function isHttp([name = '']: Request): boolean {
+  return (name.length === 4 || name.length === 5) && /^(?:post|host:)$/i.test(name);
+}

@@ -1,19 +1,25 @@
 /** The commands that read, count, copy and remove a range of a sorted set. */
 
 import type { ByteString } from '../../../../../core/base/codec/byte-string.ts';
-import type { ScoredMember } from '../../../../../core/store/kv/redis/collections/collection.ts';
+import type {
+  ScoredMember,
+  SortedSet,
+} from '../../../../../core/store/kv/redis/collections/collection.ts';
 import type { ArgumentCursor } from '../../model/argument-cursor.ts';
+import { integerOf } from '../../model/arguments.ts';
 import {
   readCommand,
   TWO_KEYS,
   writeCommand,
   type Command,
   type Context,
+  type Meter,
 } from '../../model/command.ts';
+import { parseBound } from '../../model/double.ts';
 import { CommandError, syntaxError } from '../../model/errors.ts';
 import type { Reply } from '../../model/reply.ts';
-import { reserveItems } from '../common/costs.ts';
-import { intervalOf, type Order } from './intervals.ts';
+import { reserveItems, lookupWork } from '../common/costs.ts';
+import { EMPTY_SPAN, spanOf, type Span } from '../common/elements.ts';
 import { membersReply, removeRanks, storeMembers } from './scored-members.ts';
 
 /** What a command's name determines. Its options may choose what is undefined here. */
@@ -171,4 +177,48 @@ function select(query: Query, context: Context): Selection {
   if (count <= 0) return { count: 0, members: [] };
   const first = isReversed ? zset.size - skipped - count : skipped;
   return { count, members: zset.range(first, first + count, isReversed) };
+}
+
+type Order = 'rank' | 'score' | 'lex';
+
+/** Returns the ranks of the members in an interval. */
+type Interval = (zset: SortedSet) => Span;
+
+/** Whether a member precedes one end of an interval. */
+type IsBefore = (score: number, member: ByteString) => boolean;
+
+/** Redis checks the ends before it looks at the key, so parsing is a step of its own. */
+function intervalOf(meter: Meter, order: Order, min: ByteString, max: ByteString): Interval {
+  if (order === 'rank') {
+    const start = integerOf(min);
+    const stop = integerOf(max);
+    return ({ size }) => spanOf(start, stop, size);
+  }
+  meter.charge(lookupWork(min) + lookupWork(max));
+  const endOf = order === 'score' ? scoreEndOf : lexEndOf;
+  const isBeforeMin = endOf(min, 'min');
+  const isBeforeMax = endOf(max, 'max');
+  return (zset) => {
+    const from = zset.countBefore(isBeforeMin);
+    const to = zset.countBefore(isBeforeMax);
+    return from < to ? { from, to } : EMPTY_SPAN;
+  };
+}
+
+/** A member that equals an open minimum or a closed maximum precedes that end. */
+function scoreEndOf(bytes: ByteString, side: 'min' | 'max'): IsBefore {
+  const isOpen = bytes.startsWith('(');
+  const end = parseBound(isOpen ? bytes.slice(1) : bytes);
+  if (end === undefined) throw new CommandError('ERR min or max is not a float');
+  return isOpen === (side === 'min') ? (score) => score <= end : (score) => score < end;
+}
+
+function lexEndOf(bytes: ByteString, side: 'min' | 'max'): IsBefore {
+  if (bytes === '-' || bytes === '+') return () => bytes === '+';
+  const isOpen = bytes.startsWith('(');
+  if (!isOpen && !bytes.startsWith('[')) {
+    throw new CommandError('ERR min or max not valid string range item');
+  }
+  const end = bytes.slice(1);
+  return isOpen === (side === 'min') ? (_, member) => member <= end : (_, member) => member < end;
 }
