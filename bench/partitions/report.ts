@@ -14,12 +14,7 @@ export interface Run extends ScenarioRun {
 
 /** Groups the runs by system and scenario, in order of first appearance. */
 export function groupsOf(runs: readonly Run[]): readonly (readonly [string, readonly Run[]])[] {
-  const groups = new Map<string, Run[]>();
-  for (const run of runs) {
-    const title = `${run.system} ${run.scenario}`;
-    groups.set(title, [...(groups.get(title) ?? []), run]);
-  }
-  return [...groups];
+  return [...Map.groupBy(runs, (run) => `${run.system} ${run.scenario}`)];
 }
 
 /** omnikv's targets, in election timeouts. */

@@ -30,7 +30,10 @@ function findInProc(path) {
 
 /** `ps` joins the arguments with spaces, and each system has its own escapes for non-ASCII bytes. */
 function findWithPs(path) {
-  const escaped = path.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll(/[^ -~]+/g, '\\S+');
+  const escaped = path
+    .split(/[^ -~]+/)
+    .map(RegExp.escape)
+    .join('\\S+');
   const pattern = new RegExp(`(?:^| )${escaped}(?:$|[ /])`);
   const options = { encoding: 'utf8', maxBuffer: Infinity };
   const rows = execFileSync('ps', ['-A', '-ww', '-o', 'pid=', '-o', 'args='], options);

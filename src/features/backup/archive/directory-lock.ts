@@ -31,16 +31,12 @@ export function requireArchiveDirectory(directory: string): void {
     if (status?.isDirectory() === false)
       throw unusable(`${directory} is a file, and an archive is a directory`);
     if (status === undefined) return;
-    const entries = opendirSync(directory);
+    using entries = opendirSync(directory);
     const names: string[] = [];
-    try {
-      for (let entry; (entry = entries.readSync()) !== null;) {
-        if (isArchiveName(entry.name)) return;
-        // The folder of a restored cluster can lack its pointer, which that cluster's archiver stores again (Y37).
-        if (!entry.isDirectory() || !CLUSTER_ID.test(entry.name)) names.push(entry.name);
-      }
-    } finally {
-      entries.closeSync();
+    for (let entry; (entry = entries.readSync()) !== null;) {
+      if (isArchiveName(entry.name)) return;
+      // The folder of a restored cluster can lack its pointer, which that cluster's archiver stores again (Y37).
+      if (!entry.isDirectory() || !CLUSTER_ID.test(entry.name)) names.push(entry.name);
     }
     rejectForeign(directory, names.sort());
   });

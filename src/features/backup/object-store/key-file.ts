@@ -48,7 +48,7 @@ export class EncryptionKey {
     const version = `${status.ino} ${status.size} ${status.ctimeMs}`;
     if (version === this.#version) return;
     const next = await readIdentities(path);
-    if (![...next.byPublicKey.keys()].some((key) => this.#identities.byPublicKey.has(key)))
+    if (!next.byPublicKey.keys().some((key) => this.#identities.byPublicKey.has(key)))
       throw unusable(`${path} has none of the identities in use; put the old one beside the new`);
     [this.#identities, this.#version] = [next, version];
   }

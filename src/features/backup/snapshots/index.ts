@@ -18,6 +18,5 @@ export {
   usersOf,
   type StateSource,
 } from './state-source.ts';
-export { unlessBackupOf } from './earlier-backup.ts';
-export { takeBackup } from './take-backup.ts';
+export { takeBackup, unlessBackupOf } from './take-backup.ts';
 export { verifyFiles } from './verify-files.ts';

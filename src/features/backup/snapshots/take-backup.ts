@@ -9,12 +9,21 @@
 
 import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { errorIdOf } from '../../../core/base/errors.ts';
-import { checkOverwrite, writeFileAt, type EncryptionKey } from '../object-store/index.ts';
+import { kindOfInput } from '../../../core/files/index.ts';
+import {
+  checkOverwrite,
+  writeFileAt,
+  type EncryptionKey,
+  type FindObjection,
+} from '../object-store/index.ts';
 import { REDIS_DATABASES } from '../../../core/store/kv/model/format-constants.ts';
 import { countKeys } from '../../../core/store/kv/model/record.ts';
 import { expiriesOf } from '../../../core/store/kv/redis/snapshot-parts.ts';
-import type { SnapshotPart } from '../../../core/store/wire/snapshot-codec.ts';
-import { unlessBackupOf } from './earlier-backup.ts';
+import {
+  CHUNK_HEADER_BYTES,
+  readChunkHeader,
+  type SnapshotPart,
+} from '../../../core/store/wire/snapshot-codec.ts';
 import { stopIfAborted } from './ended.ts';
 import { openCurrentState } from './new-snapshot.ts';
 import { readOpenSnapshot } from './read-snapshot.ts';
@@ -75,4 +84,21 @@ export function keyCountOf(part: SnapshotPart): number {
   if (part.kind === 'rows') return countKeys(part.records);
   if (part.kind !== 'redisKeys' || part.db >= REDIS_DATABASES) return 0;
   return expiriesOf(part).length;
+}
+
+/**
+ * Accepts only a backup of this cluster. After a restore or a new `init`, the file of a nightly job may be
+ * all that is left of the previous cluster.
+ */
+export function unlessBackupOf(clusterId: string): FindObjection {
+  return async (input) => {
+    if ((await kindOfInput(input, 'backup')) !== 'backup') return 'it is not a backup';
+    const header = await input.peek((bytes) => bytes.length >= CHUNK_HEADER_BYTES);
+    const sizeBytes = readChunkHeader(header.subarray(0, CHUNK_HEADER_BYTES))?.sizeBytes ?? 0;
+    const chunk = await input.peek((bytes) => bytes.length >= sizeBytes);
+    const file = { read: (at: number, length: number) => chunk.subarray(at, at + length) };
+    const [first] = readOpenSnapshot(file, input.path);
+    const isOwn = first?.part.kind === 'head' && first.part.clusterId === clusterId;
+    return isOwn ? undefined : 'it is a backup of another cluster';
+  };
 }

@@ -7,7 +7,6 @@ import { isUtf8 } from 'node:buffer';
 
 import { advice, again, omnikv } from '../../../core/base/advice/index.ts';
 import type { Value } from '../../../core/store/kv/model/value.ts';
-import { Base64Hint } from './base64-hint.ts';
 import { recordCountOfText, timesOf } from './export-fields.ts';
 import { JsonParser, type JsonHandler, type JsonMember, type JsonNode } from './json-parser.ts';
 import { fieldOf, plainOfMembers, valueOfBytes, valueOfJson } from './json-value.ts';
@@ -55,6 +54,7 @@ const CONSUL_FIELDS = 'flags session lockindex createindex modifyindex namespace
 );
 const ETCD_MEMBERS = ['header', 'kvs', 'more', 'count'];
 const SCAN_MEMBERS = ['ok', 'items', 'hasMore', 'isComplete', 'notes'];
+const BASE64 = /^[A-Za-z\d+/]*={0,2}$/;
 const RECORD_ADVICE = [
   'A record is {"key":"city","value":"Berlin"}; --key-column and --value-column name other fields.',
   AS_MAP,
@@ -403,4 +403,28 @@ function decoded(node: JsonNode | undefined): Buffer {
   if (node.kind === 'string')
     return bytesOfBase64(node.value.replaceAll(/\r?\n/g, ''), node.line, advice);
   throw new FormatError(node.line, `${quoted(node.text)} is not a base64 string`, advice);
+}
+
+/**
+ * Notices that all values of a JSON file are base64. A file for Consul or etcd that a script wrote
+ * has no field that tells it from plain records, and neither has the data of a Kubernetes secret.
+ * Decoding unasked would corrupt values that are meant to stay encoded, so this leads to a note.
+ */
+class Base64Hint {
+  #areAllBase64 = true;
+  #isAnyTelling = false;
+
+  get isLikely(): boolean {
+    return this.#areAllBase64 && this.#isAnyTelling;
+  }
+
+  see(node: JsonNode): void {
+    if (!this.#areAllBase64 || node.text === 'null') return;
+    // The `base64` command wraps its output.
+    const text = node.kind === 'string' ? node.value.replaceAll(/\r?\n/g, '') : undefined;
+    this.#areAllBase64 = text !== undefined && text.length % 4 === 0 && BASE64.test(text);
+    if (text === undefined || text === '' || this.#isAnyTelling) return;
+    // Any word of four letters is base64, but it rarely decodes to text.
+    this.#isAnyTelling = /[=+]/.test(text) || isUtf8(Buffer.from(text, 'base64'));
+  }
 }

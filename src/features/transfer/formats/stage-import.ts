@@ -191,9 +191,8 @@ class Stage implements RecordSink {
   }
 
   unsupported(subject: string, key?: string): void {
-    const keys = this.#obstacles.get(subject) ?? [];
+    const keys = this.#obstacles.getOrInsert(subject, []);
     if (key !== undefined) keys.push(key);
-    this.#obstacles.set(subject, keys);
   }
 
   partial(): void {

@@ -10,6 +10,7 @@ import { MAX_REDIS_KEY_BYTES } from '../../../core/store/kv/model/format-constan
 import { checkKey } from '../../../core/store/kv/model/validate.ts';
 import {
   describeKey,
+  MAX_SKEW_MS,
   workOf,
   type Finding,
   type ImportSource,
@@ -19,7 +20,7 @@ import {
 } from '../../redis/key-readers/index.ts';
 import type { OwnedLibrary } from '../../../core/store/kv/redis/libraries.ts';
 import { checkLibrary } from '../../redis/engine/functions/library.ts';
-import { isSameRead } from './compare-reads.ts';
+import { NameIndex } from './compare.ts';
 import {
   endsKey,
   placeOf,
@@ -28,6 +29,13 @@ import {
   type ImportItem,
   type ImportScope,
 } from './import-data.ts';
+import {
+  DEADLINE_TOLERANCE_MS,
+  digestAt,
+  isSameDeadline,
+  summariesOf,
+  type KeySummary,
+} from './key-summary.ts';
 import { pack } from './packed-key.ts';
 import { PlaceSpool, Spool } from './spool.ts';
 
@@ -45,6 +53,8 @@ export interface CheckOptions {
 
 /** Further obstacles are only counted, so that the output stays bounded. */
 const MAX_NAMED_OBSTACLES = 1_000;
+const SUMMARY_BYTES = 128;
+const FIELD_BYTES = 48;
 
 /** Closing the result closes the source, and so does a failure. */
 export async function checkStore(source: ImportSource, options: CheckOptions): Promise<ImportData> {
@@ -216,4 +226,48 @@ class CheckedStore implements ImportData {
 
 function idOf({ db, key }: KeyPlace): ByteString {
   return `${db} ${key}`;
+}
+
+/**
+ * Tells whether two reads of a server have found the same keys. A key or a field that has expired
+ * meanwhile is no change.
+ */
+async function isSameRead(
+  first: Pick<ImportData, 'keyCount' | 'keys' | 'read'>,
+  second: AsyncIterable<readonly ImportItem[]>,
+  clock: WallClock,
+  isSelected: (place: KeyPlace) => boolean = () => true,
+): Promise<boolean> {
+  // What may have expired is known only when the second read has ended.
+  const later = new Spool<KeySummary>();
+  try {
+    for await (const run of summariesOf(second)) {
+      for (const key of run.filter(isSelected))
+        later.add(key, SUMMARY_BYTES + key.key.length + FIELD_BYTES * key.fields.size);
+    }
+    const endMs = clock() + MAX_SKEW_MS + DEADLINE_TOLERANCE_MS;
+    const index = new NameIndex(first.keyCount, first.keys());
+    const digests = new Float64Array(index.size);
+    const deadlines = new Float64Array(index.size);
+    const isAwaited = new Uint8Array(index.size);
+    for await (const run of summariesOf(first.read())) {
+      for (const key of run.filter(isSelected)) {
+        const at = index.positionOf(key);
+        digests[at] = digestAt(key, endMs);
+        deadlines[at] = key.expiresAtMs ?? Infinity;
+        isAwaited[at] = Number(key.endsAtMs > endMs);
+      }
+    }
+    for (const run of later.runs()) {
+      for (const key of run) {
+        const at = index.positionOf(key);
+        if (at < 0 || digests[at] !== digestAt(key, endMs)) return false;
+        if (!isSameDeadline(deadlines[at]!, key.expiresAtMs ?? Infinity, endMs)) return false;
+        isAwaited[at] = 0;
+      }
+    }
+    return !isAwaited.includes(1);
+  } finally {
+    later.close();
+  }
 }

@@ -87,7 +87,7 @@ export async function carryJobs(
   const reserved = await reserveIds(client, plan, counters, first);
   const isNew = (at: number): boolean =>
     progress.firstIds[at] === UNRESERVED && typeof reserved.get(at) === 'number';
-  while ([...reserved.keys()].some(isNew)) {
+  while (reserved.keys().some(isNew)) {
     const firstIds = progress.firstIds.map((old, at) =>
       isNew(at) ? Number(reserved.get(at)) : old,
     );

@@ -41,11 +41,8 @@ export function forecastJobs(
   results?: OldResults,
 ): QueueForecast[] {
   const forecasts = new Map<string, QueueForecast>();
-  const forecastOf = (place: QueuePlace): QueueForecast => {
-    const id = queueIdOf(place);
-    if (!forecasts.has(id)) forecasts.set(id, emptyForecast(place));
-    return forecasts.get(id)!;
-  };
+  const forecastOf = (place: QueuePlace): QueueForecast =>
+    forecasts.getOrInsertComputed(queueIdOf(place), () => emptyForecast(place));
   const current = newer.at(-1)!.jobs;
   // Without a flush, the current jobs include restored ones.
   const older = new Set(since ? [] : restored.jobs.map(identityOf));

@@ -46,9 +46,7 @@ export function keysOfState(state: State, db: number): JobKeys {
   const names = new Map<CollectionType, ByteString[]>();
   for (const key of database.page(0, Infinity).items) {
     const { value } = database.get(key)!;
-    if (!isCollection(value)) continue;
-    if (!names.has(value.type)) names.set(value.type, []);
-    names.get(value.type)!.push(key);
+    if (isCollection(value)) names.getOrInsert(value.type, []).push(key);
   }
   const namesOf = (type: CollectionType): ByteString[] => names.get(type) ?? [];
   return {

@@ -30,9 +30,7 @@ const replacements = new WeakMap<Contents, Replacements>();
 
 /** Separates the objects that a merged one has replaced from the rest. */
 export function findReplaced(contents: Contents): Replacements {
-  const found = replacements.get(contents) ?? separateReplaced(contents);
-  replacements.set(contents, found);
-  return found;
+  return replacements.getOrInsertComputed(contents, separateReplaced);
 }
 
 function separateReplaced({ logs }: Contents): Replacements {
@@ -47,8 +45,7 @@ function separateReplaced({ logs }: Contents): Replacements {
       log.endIdx <= merged!.endIdx &&
       log.toMs <= merged!.toMs
     ) {
-      if (!replaced.has(merged!)) replaced.set(merged!, []);
-      replaced.get(merged!)!.push(log);
+      replaced.getOrInsert(merged!, []).push(log);
       continue;
     }
     if (log.form === 'merged') merged = log;

@@ -317,7 +317,7 @@ export class Catalog implements Origin {
     const known = this.#objects.get(name);
     if (known !== undefined && runOf(known) === undefined) return;
     const run =
-      known ?? [...this.#objects.values()].find((each) => runOf(each) && spansName(each, name));
+      known ?? this.#objects.values().find((each) => runOf(each) && spansName(each, name));
     for (const part of run === undefined ? [] : partsOf(run)) this.#objects.set(part.name, part);
   }
 

@@ -41,12 +41,7 @@ export interface Crossing extends Candidate {
 }
 
 export function erasOf(contents: Contents): Era[] {
-  const eras = new Map<string, LogObject[]>();
-  for (const log of findReplaced(contents).rest) {
-    const key = `${log.history} ${log.era}`;
-    if (!eras.has(key)) eras.set(key, []);
-    eras.get(key)!.push(log);
-  }
+  const eras = Map.groupBy(findReplaced(contents).rest, (log) => `${log.history} ${log.era}`);
   // If two objects have the same start, the contents list the longer one first.
   return [...eras.values()].map((logs) =>
     logs.sort((a, b) => a.firstIdx - b.firstIdx || a.fromMs - b.fromMs || byEnd(a, b)),

@@ -133,7 +133,7 @@ function observe(replay: Replay, key: string, onChange: OnChange): void {
   /** What the current entry has done to the key in each database. */
   const causes = new Map<number, Set<Cause>>();
   const add = (db: number, cause: Cause): void => {
-    if (db < REDIS_DATABASES) causes.set(db, (causes.get(db) ?? new Set<Cause>()).add(cause));
+    if (db < REDIS_DATABASES) causes.getOrInsert(db, new Set()).add(cause);
   };
   store.observe({
     ...NO_OBSERVER,
