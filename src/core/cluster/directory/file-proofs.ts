@@ -30,7 +30,7 @@ import type { ClusterLayout } from '../../config/cluster-layout.ts';
 export type Owner = 'own' | 'shared' | 'foreign';
 
 /** `name` is relative to the cluster directory. `pid` is 0 unless the name refers to a node. */
-export type Proof = (evidence: Evidence, name: string, pid: number) => Owner;
+export type Proof = (inspector: FileInspector, name: string, pid: number) => Owner;
 
 /**
  * - `cluster`: identifies the cluster or holds its data. `--force` moves it aside.
@@ -66,7 +66,7 @@ const IDENTITY_MAGIC = 'OMNIKVID';
 const SEGMENT = /^[0-9a-f]{16}-[0-9a-f]{16}\.seg$/;
 
 /** Reads each file of a directory at most once. Whatever cannot be read proves nothing. */
-export class Evidence {
+export class FileInspector {
   readonly #layout: ClusterLayout;
   readonly #heads = new Map<string, string | undefined>();
 
@@ -143,73 +143,73 @@ export function ownIf(isOwn: boolean): Owner {
 /** `destroy` renames the marker first, and removes it last. */
 const MARKERS = ['config/cluster.toml', 'config/cluster.toml.destroyed'];
 
-export function isMarker(evidence: Evidence, name: string): boolean {
+export function isMarker(inspector: FileInspector, name: string): boolean {
   const signs = /^# This file ma\w+ the directory above|cluster_id\s*=\s*["'][0-9a-f]{32}["']/m;
-  return evidence.matches(name, signs);
+  return inspector.matches(name, signs);
 }
 
-function isNodeSettings(evidence: Evidence, pid: number): boolean {
+function isNodeSettings(inspector: FileInspector, pid: number): boolean {
   const name = `config/node${pid}.toml`;
   const isByHand = ['configuration_id', 'peers'].every((key) =>
-    keysIn(evidence, name)?.includes(key),
+    keysIn(inspector, name)?.includes(key),
   );
-  return isByHand || evidence.matches(name, /^# .* by `omnikv init`/m);
+  return isByHand || inspector.matches(name, /^# .* by `omnikv init`/m);
 }
 
 /** Other databases have an IDENTITY and a LOCK too, so these names prove nothing. */
-function isNodeData(evidence: Evidence, name: string): boolean {
+function isNodeData(inspector: FileInspector, name: string): boolean {
   return (
     ['IDENTITY.tmp', 'IDENTITY'].some((each) =>
-      evidence.head(`${name}/${each}`)?.startsWith(IDENTITY_MAGIC),
-    ) || evidence.list(`${name}/log`)?.some((each) => SEGMENT.test(each)) === true
+      inspector.head(`${name}/${each}`)?.startsWith(IDENTITY_MAGIC),
+    ) || inspector.list(`${name}/log`)?.some((each) => SEGMENT.test(each)) === true
   );
 }
 
 /** Whether the folder holds no more than an interrupted creation or removal of a node's data leaves. */
-function isDataShell(evidence: Evidence, name: string): boolean {
+function isDataShell(inspector: FileInspector, name: string): boolean {
   const isLeftover = (each: string): boolean =>
     /^(?:log|snap)$/.test(each)
-      ? evidence.list(`${name}/${each}`)?.length === 0
+      ? inspector.list(`${name}/${each}`)?.length === 0
       : each === 'IDENTITY.tmp' || DISK_FOLDER.test(each);
-  const names = evidence.list(name);
+  const names = inspector.list(name);
   return names !== undefined && (names.includes('creating.tmp') || names.every(isLeftover));
 }
 
 /** Whether a node can be created in the folder. Files that fsck has recovered may be an earlier log (P10). */
-export function isUnused(evidence: Evidence, name: string): boolean {
-  const isEmpty = evidence.list(name)?.every((each) => DISK_FOLDER.test(each)) === true;
-  return isEmpty && !evidence.list(`${name}/lost+found`)?.length;
+export function isUnused(inspector: FileInspector, name: string): boolean {
+  const isEmpty = inspector.list(name)?.every((each) => DISK_FOLDER.test(each)) === true;
+  return isEmpty && !inspector.list(`${name}/lost+found`)?.length;
 }
 
-function hasNode(evidence: Evidence, pid: number): boolean {
-  return isNodeSettings(evidence, pid) || isNodeData(evidence, `data/node${pid}`);
+function hasNode(inspector: FileInspector, pid: number): boolean {
+  return isNodeSettings(inspector, pid) || isNodeData(inspector, `data/node${pid}`);
 }
 
-export function hasNodes(evidence: Evidence): boolean {
-  return evidence.pids.some((pid) => hasNode(evidence, pid));
+export function hasNodes(inspector: FileInspector): boolean {
+  return inspector.pids.some((pid) => hasNode(inspector, pid));
 }
 
-export function hasMarker(evidence: Evidence): boolean {
-  return MARKERS.some((name) => isMarker(evidence, name));
+export function hasMarker(inspector: FileInspector): boolean {
+  return MARKERS.some((name) => isMarker(inspector, name));
 }
 
-export function isGuest(evidence: Evidence): boolean {
-  return MARKERS.some((name) => evidence.matches(name, /^# .* as a client of an omnikv cluster/m));
+export function isGuest(inspector: FileInspector): boolean {
+  return MARKERS.some((name) => inspector.matches(name, /^# .* as a client of an omnikv cluster/m));
 }
 
 /** A link may lead to the disk of any cluster, and only the data can tell which one it is. */
-function isOtherClustersData(evidence: Evidence, name: string): boolean {
-  const identity = evidence.head(`${name}/IDENTITY`);
-  if (!evidence.isLink(name) || identity?.startsWith(IDENTITY_MAGIC) !== true) return false;
+function isOtherClustersData(inspector: FileInspector, name: string): boolean {
+  const identity = inspector.head(`${name}/IDENTITY`);
+  if (!inspector.isLink(name) || identity?.startsWith(IDENTITY_MAGIC) !== true) return false;
   const clusterId = Buffer.from(identity.slice(16, 32), 'latin1').toString('hex');
-  const markers = MARKERS.flatMap((marker) => evidence.head(marker) ?? []);
+  const markers = MARKERS.flatMap((marker) => inspector.head(marker) ?? []);
   const named = markers.flatMap((text) => /cluster_id\W+([0-9a-f]{32})/.exec(text)?.[1] ?? []);
   return named.length > 0 && !named.includes(clusterId);
 }
 
 /** Returns the first word of each line that is no comment, or undefined if there is no such file. */
-function keysIn(evidence: Evidence, name: string): readonly string[] | undefined {
-  const text = evidence.head(name);
+function keysIn(inspector: FileInspector, name: string): readonly string[] | undefined {
+  const text = inspector.head(name);
   // The items of a list may be on lines of their own.
   const lines = text?.replaceAll(/=\s*\[[^\]]*\]/g, '=').split('\n');
   return lines
@@ -218,20 +218,24 @@ function keysIn(evidence: Evidence, name: string): readonly string[] | undefined
 }
 
 /** A generated file keeps its first comment through most edits. One written by hand has only our keys. */
-export function isSettings(evidence: Evidence, name: string, known: readonly string[]): boolean {
-  const isByHand = keysIn(evidence, name)?.every((key) => known.includes(key)) === true;
-  return isByHand || evidence.matches(name, /# While this file exists, `omnikv start`/);
+export function isSettings(
+  inspector: FileInspector,
+  name: string,
+  known: readonly string[],
+): boolean {
+  const isByHand = keysIn(inspector, name)?.every((key) => known.includes(key)) === true;
+  return isByHand || inspector.matches(name, /# While this file exists, `omnikv start`/);
 }
 
-type HasRecord = (evidence: Evidence, pid: number) => boolean;
+type HasRecord = (inspector: FileInspector, pid: number) => boolean;
 
 /** Creates proofs for the small files that only omnikv edits. */
 export function byContentOr(hasRecord: HasRecord): (content: RegExp) => Proof {
-  return (content) => (evidence, name, pid) =>
+  return (content) => (inspector, name, pid) =>
     ownIf(
-      evidence.matches(name, content) ||
-        evidence.matches(name, BLANK) ||
-        (!evidence.isFolder(name) && hasRecord(evidence, pid)),
+      inspector.matches(name, content) ||
+        inspector.matches(name, BLANK) ||
+        (!inspector.isFolder(name) && hasRecord(inspector, pid)),
     );
 }
 
@@ -241,23 +245,23 @@ export function byContentOr(hasRecord: HasRecord): (content: RegExp) => Proof {
  * suffices, because the name was checked before the record was written.
  */
 export function logOf(hasRecord: HasRecord, isReserved = false): Proof {
-  return (evidence, name, pid) => {
-    const isRecorded = !evidence.isFolder(name) && hasRecord(evidence, pid);
-    const isBlank = evidence.matches(name, BLANK);
+  return (inspector, name, pid) => {
+    const isRecorded = !inspector.isFolder(name) && hasRecord(inspector, pid);
+    const isBlank = inspector.matches(name, BLANK);
     const isOwn =
-      evidence.matches(name, LOG_LINE) ||
+      inspector.matches(name, LOG_LINE) ||
       (isReserved ? isRecorded || isBlank : isRecorded && isBlank);
-    if (isOwn) return evidence.isLink('logs') ? 'shared' : 'own';
-    const hasOurLines = evidence.matches(name, new RegExp(LOG_LINE, 'm'));
+    if (isOwn) return inspector.isLink('logs') ? 'shared' : 'own';
+    const hasOurLines = inspector.matches(name, new RegExp(LOG_LINE, 'm'));
     return isRecorded || isBlank || hasOurLines ? 'shared' : 'foreign';
   };
 }
 
 /** A socket has no content, so the caller that removes one must check that no server answers there. */
-function socket(evidence: Evidence, name: string): Owner {
-  if (!evidence.isLink(name))
-    return ownIf(evidence.status(name)?.isSocket() === true || evidence.matches(name, BLANK));
-  const target = attempt(() => readlinkSync(evidence.pathOf(name))) ?? '';
+function socket(inspector: FileInspector, name: string): Owner {
+  if (!inspector.isLink(name))
+    return ownIf(inspector.status(name)?.isSocket() === true || inspector.matches(name, BLANK));
+  const target = attempt(() => readlinkSync(inspector.pathOf(name))) ?? '';
   return ownIf(/\/omnikv-[0-9a-f]{16}\/[^/]+$/.test(target));
 }
 
@@ -266,26 +270,26 @@ const content = byContentOr(() => false);
 export const PROOFS = {
   /** No other program would choose such a name. */
   uniqueName: (): Owner => 'own',
-  link: (evidence: Evidence, name: string) => ownIf(evidence.isLink(name)),
+  link: (inspector: FileInspector, name: string) => ownIf(inspector.isLink(name)),
   content,
   empty: content(BLANK),
   /** The lock of another command comes and goes while this runs. */
-  lock: (evidence, name) =>
-    ownIf(evidence.head(name) === undefined && !evidence.list(name)?.length),
-  marker: (evidence, name) =>
-    ownIf(isMarker(evidence, name) || evidence.matches(name, BLANK) || hasNodes(evidence)),
-  clusterFile: byContentOr((evidence) => hasMarker(evidence) || hasNodes(evidence)),
+  lock: (inspector, name) =>
+    ownIf(inspector.head(name) === undefined && !inspector.list(name)?.length),
+  marker: (inspector, name) =>
+    ownIf(isMarker(inspector, name) || inspector.matches(name, BLANK) || hasNodes(inspector)),
+  clusterFile: byContentOr((inspector) => hasMarker(inspector) || hasNodes(inspector)),
   knownMembers: byContentOr(isGuest)(/^\{"clusterId":/),
 
-  nodeSettings: (evidence, _name, pid) => ownIf(hasNode(evidence, pid)),
-  nodeData: (evidence, name, pid) => {
-    if (isOtherClustersData(evidence, name)) return 'shared';
+  nodeSettings: (inspector, _name, pid) => ownIf(hasNode(inspector, pid)),
+  nodeData: (inspector, name, pid) => {
+    if (isOtherClustersData(inspector, name)) return 'shared';
     // A broken link may lead to a disk that is not mounted.
-    const isUnmounted = evidence.isLink(name) && !evidence.exists(name);
-    return ownIf(hasNode(evidence, pid) || isDataShell(evidence, name) || isUnmounted);
+    const isUnmounted = inspector.isLink(name) && !inspector.exists(name);
+    return ownIf(hasNode(inspector, pid) || isDataShell(inspector, name) || isUnmounted);
   },
-  unfinishedData: (evidence, name) =>
-    ownIf(isNodeData(evidence, name) || isDataShell(evidence, name)),
+  unfinishedData: (inspector, name) =>
+    ownIf(isNodeData(inspector, name) || isDataShell(inspector, name)),
   nodeFile: byContentOr(hasNode),
   nodeLog: logOf(hasNode, true),
   socket,

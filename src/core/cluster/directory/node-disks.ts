@@ -22,7 +22,7 @@ import { attempt, OmnikvError } from '../../base/errors.ts';
 import { shellQuote } from '../../base/text.ts';
 import { machine } from '../../base/platform/machine.ts';
 import { ensureDirectory, isLink, namesIn, removeIfEmpty, writing } from './cluster-files.ts';
-import { Evidence, isUnused } from './file-proofs.ts';
+import { FileInspector, isUnused } from './file-proofs.ts';
 import type { Place } from './cluster-handle.ts';
 import { listEntries } from './own-files.ts';
 
@@ -31,8 +31,10 @@ export type DiskPlan = ReadonlyMap<number, string>;
 
 /** Whether the node's folder is missing, or is an empty one that has been prepared for it. */
 export function isVacant(place: Place, pid: number): boolean {
-  const evidence = new Evidence(place.layout);
-  return evidence.status(`data/node${pid}`) === undefined || isUnused(evidence, `data/node${pid}`);
+  const inspector = new FileInspector(place.layout);
+  return (
+    inspector.status(`data/node${pid}`) === undefined || isUnused(inspector, `data/node${pid}`)
+  );
 }
 
 /** The ids of all nodes in `data/`, and of the empty folders for nodes. */

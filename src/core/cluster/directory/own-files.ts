@@ -13,7 +13,7 @@ import { nameTaken } from '../../base/name-taken.ts';
 import { FOLDERS, type ClusterLayout } from '../../config/cluster-layout.ts';
 import { crashFileOf } from '../../base/platform/node/file-logger.ts';
 import { listIfThere } from './cluster-files.ts';
-import { Evidence, PROOFS, fileRules, type Owner, type Role } from './file-proofs.ts';
+import { FileInspector, PROOFS, fileRules, type Owner, type Role } from './file-proofs.ts';
 import type { Place } from './cluster-handle.ts';
 
 export { FOLDERS };
@@ -67,14 +67,14 @@ const TEMPORARY = /^((?:config|run|data\/rescue)\/.+)\.(\d+)\.tmp$/;
  * one of them. Each entry is examined only when its `owner` is first read.
  */
 export function listEntries(place: Place, folders: readonly string[] = FOLDERS): readonly Entry[] {
-  const evidence = new Evidence(place.layout);
+  const inspector = new FileInspector(place.layout);
   const below = (folder: string): Entry[] => {
-    if (!evidence.isFolder(folder)) return [];
-    const names = listIfThere(place.fileSystem, evidence.pathOf(folder));
+    if (!inspector.isFolder(folder)) return [];
+    const names = listIfThere(place.fileSystem, inspector.pathOf(folder));
     return names.flatMap((each) => {
       const name = `${folder}/${each}`;
       const inner = name === 'data/rescue' ? below(name) : [];
-      return inner.length > 0 ? inner : [entryOf(place, evidence, name)];
+      return inner.length > 0 ? inner : [entryOf(place, inspector, name)];
     });
   };
   return folders.flatMap(below);
@@ -100,12 +100,12 @@ export function listReplaced(place: Place): readonly Entry[] {
 
 /** Returns undefined if nothing is at the path, which must be inside the cluster directory. */
 export function ownerOf(place: Place, path: string): Owner | undefined {
-  const evidence = new Evidence(place.layout);
+  const inspector = new FileInspector(place.layout);
   const name = place.layout.nameOf(path);
-  if (evidence.status(name) === undefined) return undefined;
-  const { owner } = entryOf(place, evidence, name);
+  if (inspector.status(name) === undefined) return undefined;
+  const { owner } = entryOf(place, inspector, name);
   // A concurrent command may have removed its file before the proof could read it.
-  return owner === 'foreign' && evidence.status(name) === undefined ? undefined : owner;
+  return owner === 'foreign' && inspector.status(name) === undefined ? undefined : owner;
 }
 
 /** Returns the id of the process that wrote the entry, if that is a temporary file of omnikv. */
@@ -114,8 +114,8 @@ export function writerOf({ name, role }: Entry): number | undefined {
   return role === undefined || digits === undefined ? undefined : Number(digits);
 }
 
-function entryOf({ features }: Place, evidence: Evidence, name: string): Entry {
-  const path = evidence.pathOf(name);
+function entryOf({ features }: Place, inspector: FileInspector, name: string): Entry {
+  const path = inspector.pathOf(name);
   const finalName = TEMPORARY.exec(name)?.[1] ?? name;
   const rules = [...RULES, ...features.flatMap(({ files }) => files ?? [])];
   const row = rules.find(({ pattern }) => pattern.test(finalName));
@@ -133,7 +133,7 @@ function entryOf({ features }: Place, evidence: Evidence, name: string): Entry {
     role: row.role,
     pid,
     get owner() {
-      return (owner ??= row.proof(evidence, name, pid ?? 0));
+      return (owner ??= row.proof(inspector, name, pid ?? 0));
     },
   };
 }

@@ -14,7 +14,7 @@ import {
   LOG_LINE,
   logOf,
   ownIf,
-  type Evidence,
+  type FileInspector,
 } from '../../../core/cluster/directory/file-proofs.ts';
 import { requireNames, withRotated } from '../../../core/cluster/directory/own-files.ts';
 import { isSettingsCopy } from '../../hosts/cluster/host-files.ts';
@@ -23,15 +23,15 @@ import { isSettingsCopy } from '../../hosts/cluster/host-files.ts';
 const TEMPORARY = /(?:\.[0-9a-f]+)?\.tmp$/;
 
 const archiverFile = byContentOr(hasArchiver);
-const rescueFile = byContentOr((evidence) =>
-  isMarker(evidence, 'data/rescue/new/config/cluster.toml'),
+const rescueFile = byContentOr((inspector) =>
+  isMarker(inspector, 'data/rescue/new/config/cluster.toml'),
 );
 
 export const BACKUP_FILES = fileRules([
-  ['config/backup.toml', 'settings', (evidence) => ownIf(hasSettings(evidence))],
+  ['config/backup.toml', 'settings', (inspector) => ownIf(hasSettings(inspector))],
   ['config/backup.disks', 'settings', archiverFile(/^\{"\/[^"]*":"\//)],
   ['data/rescue/committed.json', 'rescue', rescueFile(/^\{"aside":/)],
-  ['data/rescue/(?:new|old)', 'rescue', (evidence, name) => ownIf(isStaged(evidence, name))],
+  ['data/rescue/(?:new|old)', 'rescue', (inspector, name) => ownIf(isStaged(inspector, name))],
   ['logs/backup.log(?:.1)?', 'runtime', logOf(hasArchiver)],
   ['logs/backup.log.stderr', 'runtime', logOf(hasArchiver, true)],
   ['run/backup.state', 'runtime', archiverFile(/"osPid"/)],
@@ -47,31 +47,32 @@ export function archiverNames(layout: ClusterLayout): readonly string[] {
   return [layout.backupRunFile, layout.backupDisksFile, ...withRotated(layout.backupLogFile)];
 }
 
-function hasSettings(evidence: Evidence): boolean {
-  return isSettings(evidence, 'config/backup.toml', BACKUP_KEYS);
+function hasSettings(inspector: FileInspector): boolean {
+  return isSettings(inspector, 'config/backup.toml', BACKUP_KEYS);
 }
 
-function hasArchiver(evidence: Evidence): boolean {
-  return hasSettings(evidence) || evidence.matches('logs/backup.log', LOG_LINE);
+function hasArchiver(inspector: FileInspector): boolean {
+  return hasSettings(inspector) || inspector.matches('logs/backup.log', LOG_LINE);
 }
 
 /**
  * Whether the folder holds all or part of a cluster that has never run, and nothing else. `data/rescue/`
  * is an obvious place for a recovered disk, which a rescue must not take for its own leftovers.
  */
-function isStaged(evidence: Evidence, name: string): boolean {
+function isStaged(inspector: FileInspector, name: string): boolean {
   // A staged node is behind a link if its predecessor is.
   const isFolder = (folder: string): boolean =>
-    evidence.isFolder(folder) && (!evidence.isLink(folder) || /\/node\d+(?:\.next)?$/.test(folder));
+    inspector.isFolder(folder) &&
+    (!inspector.isLink(folder) || /\/node\d+(?:\.next)?$/.test(folder));
   const holdsOnly = (folder: string, isOwn: (each: string, path: string) => boolean): boolean =>
     isFolder(folder) &&
-    evidence.list(folder)?.every((each) => {
+    inspector.list(folder)?.every((each) => {
       return each === '.gitignore' || isOwn(each.replace(TEMPORARY, ''), `${folder}/${each}`);
     }) === true;
   // A command may have died after it removed the folder on the node's disk, and before its link.
   const isLostNode = (link: string): boolean =>
-    !evidence.exists(link) &&
-    /\/node\d+-[0-9a-f]{8}$/.test(attempt(() => readlinkSync(evidence.pathOf(link))) ?? '');
+    !inspector.exists(link) &&
+    /\/node\d+-[0-9a-f]{8}$/.test(attempt(() => readlinkSync(inspector.pathOf(link))) ?? '');
   // Only a node that runs writes its clock, or a file in `logs/`.
   const isNewNode = (each: string, folder: string): boolean =>
     /^node\d+(?:\.next)?$/.test(each) &&

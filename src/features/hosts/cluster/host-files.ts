@@ -11,14 +11,14 @@ import {
   isGuest,
   ownIf,
   PROOFS,
-  type Evidence,
+  type FileInspector,
   type Owner,
 } from '../../../core/cluster/directory/file-proofs.ts';
 import { ownerOf } from '../../../core/cluster/directory/own-files.ts';
 import { isRotationFile } from '../certificates/authority-directory.ts';
 import { describeCertificates, isAdoptedKey } from '../certificates/authority-names.ts';
 
-const authority = (evidence: Evidence): Owner => ownIf(hasAuthority(evidence));
+const authority = (inspector: FileInspector): Owner => ownIf(hasAuthority(inspector));
 
 export const HOST_FILES = fileRules([
   ['config/founding', 'runtime', PROOFS.empty],
@@ -46,33 +46,33 @@ export function isSettingsCopy(name: string): boolean {
   return names.test(name) || isRotationFile(name);
 }
 
-function certificatesIn(evidence: Evidence, name: string) {
-  return describeCertificates(evidence.head(name) ?? '');
+function certificatesIn(inspector: FileInspector, name: string) {
+  return describeCertificates(inspector.head(name) ?? '');
 }
 
 /** A node has a certificate only if its cluster has an authority. */
-function hasNodeCertificate(evidence: Evidence): boolean {
-  return evidence.pids.some((pid) => certificatesIn(evidence, `data/node${pid}/node.pem`).hasOwn);
+function hasNodeCertificate(inspector: FileInspector): boolean {
+  return inspector.pids.some((pid) => certificatesIn(inspector, `data/node${pid}/node.pem`).hasOwn);
 }
 
-function hasAuthority(evidence: Evidence): boolean {
-  const { hasOwn, hasForeign } = certificatesIn(evidence, 'tls/ca.pem');
-  return hasOwn || (!hasForeign && hasNodeCertificate(evidence));
+function hasAuthority(inspector: FileInspector): boolean {
+  const { hasOwn, hasForeign } = certificatesIn(inspector, 'tls/ca.pem');
+  return hasOwn || (!hasForeign && hasNodeCertificate(inspector));
 }
 
-function authorityKey(evidence: Evidence, name: string): Owner {
-  const key = evidence.head(name);
-  if (key !== undefined && key === evidence.head('tls/ca-omnikv-draft.key')) return 'own';
-  if (!hasAuthority(evidence)) return 'foreign';
-  const read = (each: string) => evidence.head(`tls/${each}`);
-  const isAdopted = isAdoptedKey(key ?? '', evidence.list('tls') ?? [], read);
+function authorityKey(inspector: FileInspector, name: string): Owner {
+  const key = inspector.head(name);
+  if (key !== undefined && key === inspector.head('tls/ca-omnikv-draft.key')) return 'own';
+  if (!hasAuthority(inspector)) return 'foreign';
+  const read = (each: string) => inspector.head(`tls/${each}`);
+  const isAdopted = isAdoptedKey(key ?? '', inspector.list('tls') ?? [], read);
   return isAdopted ? 'shared' : 'own';
 }
 
 /** An application may have stored a credential of omnikv under this name, for use with a URL. */
-function clientCredential(evidence: Evidence, name: string): Owner {
-  const { hasOwn, hasForeign } = certificatesIn(evidence, name);
-  if (!hasOwn) return ownIf(!hasForeign && isGuest(evidence));
-  const isClient = hasMarker(evidence) && !hasNodes(evidence) && !hasAuthority(evidence);
-  return isClient || isGuest(evidence) ? 'own' : 'shared';
+function clientCredential(inspector: FileInspector, name: string): Owner {
+  const { hasOwn, hasForeign } = certificatesIn(inspector, name);
+  if (!hasOwn) return ownIf(!hasForeign && isGuest(inspector));
+  const isClient = hasMarker(inspector) && !hasNodes(inspector) && !hasAuthority(inspector);
+  return isClient || isGuest(inspector) ? 'own' : 'shared';
 }

@@ -13,7 +13,7 @@ import {
   logOf,
   ownIf,
   PROOFS,
-  type Evidence,
+  type FileInspector,
   type Owner,
 } from '../../../core/cluster/directory/file-proofs.ts';
 import { requireNames, withRotated } from '../../../core/cluster/directory/own-files.ts';
@@ -22,7 +22,7 @@ const GATEWAY = String.raw`redis(?:[1-9]\d{0,9})?`;
 const gatewayFile = byContentOr(hasGateway);
 
 export const GATEWAY_FILES = fileRules([
-  ['config/redis.toml', 'settings', (evidence) => ownIf(hasSettings(evidence))],
+  ['config/redis.toml', 'settings', (inspector) => ownIf(hasSettings(inspector))],
   ['config/gateway.password', 'settings', password],
   [`logs/${GATEWAY}.log(?:.1)?`, 'runtime', logOf(hasGateway)],
   [`logs/${GATEWAY}.log.stderr`, 'runtime', logOf(hasGateway, true)],
@@ -46,17 +46,17 @@ export function gatewayNames(layout: ClusterLayout): readonly string[] {
   ];
 }
 
-function hasSettings(evidence: Evidence): boolean {
-  return isSettings(evidence, 'config/redis.toml', REDIS_KEYS);
+function hasSettings(inspector: FileInspector): boolean {
+  return isSettings(inspector, 'config/redis.toml', REDIS_KEYS);
 }
 
-function hasGateway(evidence: Evidence): boolean {
-  return hasSettings(evidence) || evidence.matches('logs/redis.log', LOG_LINE);
+function hasGateway(inspector: FileInspector): boolean {
+  return hasSettings(inspector) || inspector.matches('logs/redis.log', LOG_LINE);
 }
 
-function password(evidence: Evidence, name: string): Owner {
+function password(inspector: FileInspector, name: string): Owner {
   const setting = /^\s*password_file\s*=.*config\/gateway\.password["']/m;
-  if (hasGateway(evidence) && evidence.matches('config/redis.toml', setting)) return 'own';
+  if (hasGateway(inspector) && inspector.matches('config/redis.toml', setting)) return 'own';
   // A command may have died between writing the password and the setting.
-  return evidence.matches(name, /^[0-9a-f]{32}\n$/) ? 'shared' : 'foreign';
+  return inspector.matches(name, /^[0-9a-f]{32}\n$/) ? 'shared' : 'foreign';
 }
