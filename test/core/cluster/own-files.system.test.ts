@@ -35,7 +35,7 @@ import {
   initCluster,
   ownerOf,
 } from '../../../src/core/cluster/index.ts';
-import { removeGroupAccess } from '../../../src/features/hosts/kubernetes/group-access.ts';
+import { removeGroupAccess } from '../../../src/features/hosts/cluster/group-access.ts';
 import { FakeCluster } from '../../support/fake-cluster.ts';
 import { addForeignFiles } from '../../support/foreign-files.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';

@@ -9,7 +9,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import type { Credentials } from '../../../core/transport/credentials.ts';
 import { tlsDialler } from '../tls/tls-dialler.ts';
-import { identityOfCertificate } from './certificate-fields.ts';
+import { identityOfCertificate } from '../tls/certificate-fields.ts';
 
 const MAX_PEM_FILE_BYTES = 64 * 1024;
 const PEM_BLOCK = /-----BEGIN ([A-Z ]+)-----[^-]*-----END \1-----/g;

@@ -18,7 +18,7 @@ import {
 } from '../../../core/base/identity.ts';
 import { findProgram, type OwnProgram } from '../../../core/base/platform/programs/own-programs.ts';
 import { systemError } from '../../../core/base/system-error.ts';
-import { formatSerialNumber } from './certificate-fields.ts';
+import { formatSerialNumber } from '../tls/certificate-fields.ts';
 import type { CertificateOrder, SigningOrder } from './signing-order.ts';
 
 const CURVE = 'prime256v1';

@@ -16,7 +16,7 @@ import type {
   ClusterLocation,
   RemoteCluster,
 } from '../../../core/cluster/directory/cluster-handle.ts';
-import { removeGroupAccess } from '../kubernetes/group-access.ts';
+import { removeGroupAccess } from './group-access.ts';
 import type { Enrolment } from './enrol.ts';
 import { keepCredential, type Contact, type Step } from '../renewal/credential-keeper.ts';
 import { findSuccessor, moveToSuccessor } from '../renewal/find-successor.ts';

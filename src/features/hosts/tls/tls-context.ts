@@ -2,7 +2,7 @@
 
 import type * as Tls from 'node:tls';
 
-import { identityOfCertificate } from '../certificates/certificate-fields.ts';
+import { identityOfCertificate } from './certificate-fields.ts';
 import { describeIdentity, type Identity, type NodeIdentity } from '../../../core/base/identity.ts';
 import type { Credentials } from '../../../core/transport/credentials.ts';
 

@@ -7,7 +7,7 @@ import type { TLSSocket } from 'node:tls';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { identityUri, type Caller } from '../../../../src/core/base/identity.ts';
-import { formatSerialNumber } from '../../../../src/features/hosts/certificates/certificate-fields.ts';
+import { formatSerialNumber } from '../../../../src/features/hosts/tls/certificate-fields.ts';
 import { authenticate } from '../../../../src/features/hosts/tls/tls-context.ts';
 import { limitedTo, type ClientOffer } from '../../../../src/core/store/kv/model/access.ts';
 import { decodeChanges } from '../../../../src/core/store/kv/model/change.ts';

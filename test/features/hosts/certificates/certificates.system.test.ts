@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { identityOfCertificate } from '../../../../src/features/hosts/certificates/certificate-fields.ts';
+import { identityOfCertificate } from '../../../../src/features/hosts/tls/certificate-fields.ts';
 import {
   createKey,
   ensureAuthority,
