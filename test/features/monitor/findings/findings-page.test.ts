@@ -13,7 +13,7 @@ import { EXAMPLES } from '../../../support/finding-examples.ts';
 
 const HEAD = `# Findings
 
-Each [finding](../../../../../docs/reference/metrics.md#findings) of \`omnikv status\` is listed here with an example of its sentence, and with its alerts or the reason why it has none.
+Each [finding](../../../../docs/reference/metrics.md#findings) of \`omnikv status\` is listed here with an example of its sentence, and with its alerts or the reason why it has none.
 `;
 const TITLES = { critical: 'Critical', warning: 'Warnings', note: 'Notes' } as const;
 const GENERATED = /(?<=<!-- findings -->\n)[^]*?(?=<!-- end -->)/;
