@@ -8,7 +8,11 @@ import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../../src/client.ts';
 import type { KeyListing } from '../../src/lab/dashboard/key-listing.ts';
-import type { ActionRecord, Scene, ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
+import type {
+  ActionRecord,
+  DashboardUpdate,
+  UpdatesResponse,
+} from '../../src/lab/dashboard/api-types.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
@@ -74,39 +78,39 @@ class Run {
     return await this.ask('POST', '/api/deeds', { words });
   }
 
-  async scenes(): Promise<ScenesAnswer> {
+  async updates(): Promise<UpdatesResponse> {
     return await this.ask('GET', '/api/scenes');
   }
 
-  /** The first scene that satisfies the predicate. */
-  async scene(isWanted: (scene: Scene) => boolean): Promise<Scene> {
-    return await until(async () => (await this.scenes()).scenes.find(isWanted), 'a scene');
+  /** The first update that satisfies the predicate. */
+  async update(isWanted: (update: DashboardUpdate) => boolean): Promise<DashboardUpdate> {
+    return await until(async () => (await this.updates()).scenes.find(isWanted), 'an update');
   }
 
-  /** The first such scene from now on. */
-  async laterScene(isWanted: (scene: Scene) => boolean): Promise<Scene> {
-    const lastSeq = (await this.scenes()).scenes.at(-1)?.seq ?? 0;
-    return await this.scene((scene) => scene.seq > lastSeq && isWanted(scene));
+  /** The first such update from now on. */
+  async laterUpdate(isWanted: (update: DashboardUpdate) => boolean): Promise<DashboardUpdate> {
+    const lastSeq = (await this.updates()).scenes.at(-1)?.seq ?? 0;
+    return await this.update((update) => update.seq > lastSeq && isWanted(update));
   }
 }
 
 describe('the dashboard', () => {
   it('shows the cluster, and does what its pages ask for', async () => {
     const run = new Run(['--no-open']);
-    const first = await run.scene(({ health }) => health === 'serving');
+    const first = await run.update(({ health }) => health === 'serving');
     expect(first.picture.leader).toBeDefined();
     const crashed = await run.do('crash', 'leader');
     const leader = Number(/^node (\d) killed$/.exec(crashed.answer ?? '')?.[1]);
     expect(crashed).toMatchObject({ state: 'done', answer: `node ${leader} killed` });
-    // Another node may also have led in a scene before the crash.
-    const next = await run.scene(
+    // Another node may also have led in an update before the crash.
+    const next = await run.update(
       ({ picture }) =>
         ![undefined, leader].includes(picture.leader) &&
         picture.nodes.some(({ pid, state }) => pid === leader && state === 'down'),
     );
     expect(next.sentence).toContain(`node ${next.picture.leader} leads`);
-    const { scenes, deeds } = await run.scenes();
-    const told = scenes.flatMap(({ events }) => events.map(({ text }) => text));
+    const { scenes: updates, deeds } = await run.updates();
+    const told = updates.flatMap(({ events }) => events.map(({ text }) => text));
     expect(told).toContain(`node ${leader} is down`);
     expect(deeds).toEqual([crashed]);
     for (const words of [putWords(leader!, 'key', '6'), getWords(leader!, 'key')]) {
@@ -128,12 +132,12 @@ describe('the dashboard', () => {
   it('never accepts an action with the token of a --read-only run', async () => {
     await cluster.ok('put', 'shown', '1');
     const run = new Run(['--no-open', '--read-only']);
-    const { picture } = await run.scene(({ picture }) => (picture.keyCount ?? 0) > 0);
+    const { picture } = await run.update(({ picture }) => (picture.keyCount ?? 0) > 0);
     expect(picture.nodes.some(({ memoryBytes = 0 }) => memoryBytes > 2 ** 20)).toBe(true);
     const refusal = { error: { id: 'OMNIKV_FORBIDDEN' } };
     expect(await run.do('put', 'shown', '2')).toMatchObject(refusal);
     expect(await run.ask('POST', '/api/writers', { nodes: [1] })).toMatchObject(refusal);
-    expect(await run.scenes()).toMatchObject({ isReadOnly: true, deeds: [] });
+    expect(await run.updates()).toMatchObject({ isReadOnly: true, deeds: [] });
     expect(await cluster.ok('get', 'shown')).toBe('1');
     await cluster.ok('del', 'shown');
     const url = await run.url();
@@ -174,19 +178,19 @@ describe('the dashboard', () => {
     const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [1, 2] });
     const keys = ['omnikv.dashboard/1', 'omnikv.dashboard/2'];
-    // The scenes from before that request have no writers.
-    await run.scene(
+    // The updates from before that request have no writers.
+    await run.update(
       ({ writers }) => writers.filter(({ outcomes }) => outcomes.includes('done')).length === 2,
     );
     expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe(keys.join('\n'));
     await run.do('pause', '2');
-    await run.laterScene(({ writers }) => {
+    await run.laterUpdate(({ writers }) => {
       const [one, two] = writers.map(({ outcomes }) => outcomes.at(-1));
       return one === 'done' && two !== 'done';
     });
     await run.do('resume');
     // An exit waits only briefly for a leader, and a write that node 2 still holds could recreate its key.
-    await run.laterScene(({ writers }) =>
+    await run.laterUpdate(({ writers }) =>
       writers.every(({ outcomes }) => outcomes.at(-1) === 'done'),
     );
     expect(await run.end('SIGINT')).toBe(0);
@@ -196,7 +200,7 @@ describe('the dashboard', () => {
   it('leaves the cluster running when it is killed, and restarts at the same address', async () => {
     const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [3] });
-    await run.scene(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
+    await run.update(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
     const url = await run.url();
     await run.end('SIGKILL');
     expect(await cluster.okOnce('status')).toContain('3 of 3');

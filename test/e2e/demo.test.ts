@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
-import type { ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
+import type { UpdatesResponse } from '../../src/lab/dashboard/api-types.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
@@ -32,7 +32,7 @@ async function startDemo(): Promise<{ readonly url: string; readonly directory: 
   const [address = '', token = ''] = url.split('#');
   const headers = { Authorization: `Bearer ${token}` };
   const answer = await fetch(`${address}api/scenes`, { headers });
-  const { directory, isDemo } = (await answer.json()) as ScenesAnswer;
+  const { directory, isDemo } = (await answer.json()) as UpdatesResponse;
   expect(isDemo).toBe(true);
   expect(existsSync(directory)).toBe(true);
   return { url, directory };

@@ -16,7 +16,7 @@ import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.t
 import type { KeyPage } from '../../src/lab/dashboard/key-listing.ts';
 import type { Lab } from '../support/lab-status.ts';
 import { MARKUP } from '../support/made-up-keys.ts';
-import { actionOf, sceneOf, tell, type Chapter } from '../support/made-up-scenes.ts';
+import { actionOf, updateOf, tell, type Chapter } from '../support/made-up-updates.ts';
 import { PageServer } from '../support/page-server.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 
@@ -180,7 +180,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   }
 
   it.each(Object.entries(STATES))('looks right: %s', async (name, chapters) => {
-    server.scenes = tell(chapters);
+    server.updates = tell(chapters);
     server.deeds = name === 'stopped' ? [] : ACTIONS;
     await open();
     for (const size of ['desk', 'phone'] as const) {
@@ -198,7 +198,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     await open('reduce');
     for (const nodes of IS_WHOLE_SWEEP ? [1, 3, 5, 7, 9] : [3, 9]) {
       const lab = { nodes, leader: nodes, decided: { 2: 1_180 }, cut: nodes > 3 ? ['1-2'] : [] };
-      server.scenes = [sceneOf(lab, { writesPerSecond: 12_400 })];
+      server.updates = [updateOf(lab, { writesPerSecond: 12_400 })];
       await page.reload();
       await page.locator(`[data-node="${nodes}"]`).waitFor();
       for (const width of [1366, 390, 320]) {
@@ -210,7 +210,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('a click selects, a drawn line cuts links, and each action sends one command', async () => {
-    server.scenes = tell([{ lab: { ...WELL, cut: ['1-2'] }, seconds: 70 }]);
+    server.updates = tell([{ lab: { ...WELL, cut: ['1-2'] }, seconds: 70 }]);
     await open();
     const middle = async (selector: string) => {
       const box = (await page.locator(selector).boundingBox())!;
@@ -235,7 +235,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('everything works by keyboard alone, and past states are read-only', async () => {
-    server.scenes = tell([{ lab: WELL, seconds: 70 }]);
+    server.updates = tell([{ lab: WELL, seconds: 70 }]);
     await open();
     const press = async (...keys: readonly string[]) => {
       for (const key of keys) await page.keyboard.press(key);
@@ -275,7 +275,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('no key injects a fault until the user has selected a node', async () => {
-    server.scenes = [sceneOf({ ...WELL, cut: ['1-2'] })];
+    server.updates = [updateOf({ ...WELL, cut: ['1-2'] })];
     await open();
     await page.getByText('Nothing is selected').waitFor();
     for (const key of ['x', 'p', 'i', 'h']) await page.keyboard.press(key);
@@ -283,7 +283,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('writers start at two nodes, and move to the selected one', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     await open();
     const card = page.locator('.writers');
     await card.getByRole('combobox').nth(1).selectOption('3');
@@ -294,7 +294,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   it.each([false, true])(
     'the timeline needs no scrolling on a laptop (tour: %s)',
     async (isDemo) => {
-      server.scenes = tell(STATES.trouble!);
+      server.updates = tell(STATES.trouble!);
       server.isDemo = isDemo;
       await open();
       server.isDemo = false;
@@ -309,7 +309,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   );
 
   it('offers no action if the dashboard is read-only', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     server.isReadOnly = true;
     await open();
     await page.getByText('This dashboard is read-only.').waitFor();
@@ -322,7 +322,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('the key browser shows keys as text, filters, pages, and reports an outage', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     await open();
     await page.getByRole('link', { name: 'Keys', exact: true }).click();
     const keys = page.locator('.keys tbody th');
@@ -360,13 +360,13 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('on several hosts, nodes carry the names of their hosts, and a fault needs a confirmation', async () => {
-    const scene = sceneOf(WELL);
-    const nodes = scene.picture.nodes.map((node) => ({
+    const update = updateOf(WELL);
+    const nodes = update.picture.nodes.map((node) => ({
       ...node,
       isRemote: node.pid > 1,
       address: `db-${node.pid}.example.com:7000`,
     }));
-    server.scenes = [{ ...scene, picture: { ...scene.picture, nodes } }];
+    server.updates = [{ ...update, picture: { ...update.picture, nodes } }];
     await open();
     expect(await page.locator('.graph [data-node="2"]').textContent()).toContain('db-2');
     for (const size of ['phone', 'desk'] as const) {
@@ -383,7 +383,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('the token is removed from the address, and without one the page says what to open', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     await open();
     expect(page.url()).not.toContain('secret');
     const other = await browser.newPage();
@@ -393,7 +393,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('a single-use code opens the page in a browser that has no token', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     const other = await browser.newPage();
     await other.goto(address.replace('secret', 'code=once'));
     await other.locator('.graph').waitFor();
@@ -406,7 +406,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
     ['kyes', '.graph'],
     ['%', '.graph'],
   ])('the mistyped address #%s does not replace the token', async (typed, shown) => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     await open();
     await Promise.all([page.waitForEvent('load'), page.evaluate(`location.hash = '${typed}'`)]);
     await page.locator(shown).waitFor();
@@ -414,7 +414,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('an opened key recovers from an outage, whose advice has line breaks, and follows its value', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     server.opened = stringPage('old');
     server.isUnavailable = true;
     server.hint = 'To see why: omnikv why\nTo recover: omnikv recover';
@@ -431,7 +431,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('a large key follows its value, and returns to page 1 if its page is gone', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     server.opened = stringPage('one', { sizeBytes: 1e6, next: '3' });
     await open();
     await page.evaluate("location.hash = '#/keys?key=a'");
@@ -452,7 +452,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
       const elements = [[{ kind: 'text', text, isTruncated: false, sizeBytes: 2 ** 29 }] as const];
       return stringPage(text, { elements, ttlMs });
     };
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     server.opened = huge('old');
     await open();
     await page.getByRole('link', { name: 'Keys', exact: true }).click();
@@ -469,7 +469,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('on a phone, a tap on a node or a link brings its actions into view', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     await open();
     await page.setViewportSize({ width: 390, height: 720 });
     await soon(() => page.evaluate(misplaced)).toEqual([]);
@@ -486,7 +486,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('a tap presses no action that appears under the finger', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     const phone = await browser.newPage({ viewport: { width: 390, height: 520 }, hasTouch: true });
     await phone.goto(address);
     const node = phone.locator('[data-node="3"] .body');
@@ -498,7 +498,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
   });
 
   it('a double click acts once, and a result belongs to the node that gave it', async () => {
-    server.scenes = [sceneOf(WELL)];
+    server.updates = [updateOf(WELL)];
     await open();
     await page.locator('[data-item="2"]').focus();
     await page.getByRole('button', { name: 'Crash' }).dblclick();
@@ -511,7 +511,7 @@ describe.skipIf(findChromium() === undefined)(`the page in a browser${withoutBro
 
   it('three nodes offer no scenario that cannot happen, and a relay does not hide its cut', async () => {
     const lab = { nodes: 3, leader: 1 };
-    server.scenes = tell([
+    server.updates = tell([
       { lab, seconds: 2 },
       { lab: { ...lab, cut: ['1-3'] }, seconds: 1 },
       { lab: { ...lab, cut: ['1-3'], relays: { 3: 2 } }, seconds: 2 },

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { freePorts } from '../../bench/ports.ts';
 import { COMMAND_PLACES } from '../../src/core/base/advice/command-places.ts';
 import { connect } from '../../src/client.ts';
-import type { ActionRecord, ScenesAnswer } from '../../src/lab/dashboard/scene.ts';
+import type { ActionRecord, UpdatesResponse } from '../../src/lab/dashboard/api-types.ts';
 import { packagePath } from '../../src/core/base/package-path.ts';
 import { cliEnvironment, envelopeOf, outputOf, RUN_JS } from '../support/cli.ts';
 import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
@@ -239,10 +239,10 @@ describe('in a guest directory', () => {
         const response = await fetch(`${origin}/api/deeds`, { method: 'POST', headers, body });
         return (await response.json()) as ActionRecord;
       };
-      const { scenes } = (await (
+      const { scenes: updates } = (await (
         await fetch(`${origin}/api/scenes`, { headers })
-      ).json()) as ScenesAnswer;
-      expect(scenes[0]?.picture.nodes.map(({ isRemote }) => isRemote)).toEqual([true, true, true]);
+      ).json()) as UpdatesResponse;
+      expect(updates[0]?.picture.nodes.map(({ isRemote }) => isRemote)).toEqual([true, true, true]);
       expect(await run('get', 'b', '--node', '2')).toMatchObject({ state: 'done', answer: '1' });
       expect((await run('crash', '2')).answer).toContain('a guest directory has none');
     } finally {

@@ -9,9 +9,9 @@ import type { AddressInfo } from 'node:net';
 
 import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/lab/dashboard/guard.ts';
 import type { KeyPage } from '../../src/lab/dashboard/key-listing.ts';
-import type { ActionRecord, Scene } from '../../src/lab/dashboard/scene.ts';
+import type { ActionRecord, DashboardUpdate } from '../../src/lab/dashboard/api-types.ts';
 import { LISTING } from './made-up-keys.ts';
-import { actionOf } from './made-up-scenes.ts';
+import { actionOf } from './made-up-updates.ts';
 
 const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '/': ['index.html', 'text/html; charset=utf-8'],
@@ -24,7 +24,7 @@ const POLICY =
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 export class PageServer {
-  scenes: readonly Scene[] = [];
+  updates: readonly DashboardUpdate[] = [];
   deeds: readonly ActionRecord[] = [];
   isDemo = false;
   isReadOnly = false;
@@ -92,13 +92,13 @@ export class PageServer {
       case '/api/scenes': {
         const isSameRun = url.searchParams.get('run') === 'one';
         const after = isSameRun ? Number(url.searchParams.get('after')) : 0;
-        const scenes = this.scenes.filter(({ seq }) => seq > after);
+        const updates = this.updates.filter(({ seq }) => seq > after);
         return {
           run: 'one',
           directory: '~/islands',
           isDemo: this.isDemo,
           isReadOnly: this.isReadOnly,
-          scenes,
+          scenes: updates,
           deeds: this.deeds,
         };
       }

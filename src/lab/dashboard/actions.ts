@@ -11,7 +11,7 @@ import * as z from 'zod/mini';
 
 import { isErrorId, OmnikvError } from '../../core/base/errors.ts';
 import { commandLine } from '../../core/base/text.ts';
-import type { ActionRecord } from './scene.ts';
+import type { ActionRecord } from './api-types.ts';
 
 const FOR = '--for';
 const SHAPE = ['--delay', '--jitter', '--drop', '--duplicate', '--reorder', '--rate'];

@@ -42,8 +42,8 @@ import { readLastRun, writeLastRun, writeWriters } from './last-run.ts';
 import { openKey } from './redis-keys.ts';
 import { readCode, readKeyPageQuery, readKeyQuery, readNodes, readWords } from './requests.ts';
 import { runOmnikv } from './run-omnikv.ts';
-import type { ActionRecord, TokenResponse } from './scene.ts';
-import { Scenes } from './scenes.ts';
+import type { ActionRecord, TokenResponse } from './api-types.ts';
+import { StatusUpdates } from '../../features/monitor/events/status-updates.ts';
 import { testFileOf, TEST_FILE_NAME } from './test-file.ts';
 import { Timeline } from './timeline.ts';
 import { Workload } from './workload.ts';
@@ -142,7 +142,7 @@ export class Dashboard {
       nowMs: Date.now,
     });
     const timeline = new Timeline();
-    const scenes = new Scenes({
+    const updates = new StatusUpdates({
       startedAtEpochMs: Date.now(),
       readPast,
       audience: options.audience,
@@ -153,11 +153,11 @@ export class Dashboard {
       durationMs: undefined,
       signal: this.#end.signal,
       onSample: (sample) => {
-        const scene = scenes.next(sample, this.#writers.statuses);
-        const { health, events, writers } = scene;
+        const update = { ...updates.next(sample), writers: this.#writers.statuses };
+        const { health, events, writers } = update;
         const isIdle = health === 'serving' && events.length + writers.length === 0;
         if (!isIdle || actions.isRunning) idleAtMs = performance.now() + IDLE_AFTER_MS;
-        timeline.add(scene);
+        timeline.add(update);
       },
     });
     // The caller may await the promise later; until then a rejection must not crash the process.
@@ -201,10 +201,10 @@ export class Dashboard {
         const isOfThisRun = query.get('run') === run;
         const last = isOfThisRun ? Number(query.get('after')) : 0;
         await timeline.waitBeyond(last);
-        const scenes = timeline.after(last);
+        const updates = timeline.after(last);
         const facts = { run, directory, isDemo, isReadOnly, deeds: actions.last };
         const head = JSON.stringify(facts).slice(0, -1);
-        return await json(`${head},"scenes":[${scenes.join(',')}]}`);
+        return await json(`${head},"scenes":[${updates.join(',')}]}`);
       },
       'GET /api/test': async () => {
         const body = testFileOf(actions.last, allPids(cluster).length);

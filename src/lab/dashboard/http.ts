@@ -10,7 +10,7 @@ import type { AddressInfo } from 'node:net';
 
 import { OmnikvError, reasonOf } from '../../core/base/errors.ts';
 import type { Guard } from './guard.ts';
-import type { ErrorResponse } from './scene.ts';
+import type { ErrorResponse } from './api-types.ts';
 
 export interface Answer {
   readonly type: string;

@@ -1,5 +1,5 @@
 /**
- * The JSON of the routes that read keys. Like scene.ts, this file has only types, which the web page shares.
+ * The JSON of the routes that read keys. Like api-types.ts, this file has only types, which the web page shares.
  * A ticket is one client's place in a lock, as a holder or a waiter.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Validates request bodies, which may contain anything, against the types in scene.ts and
+ * Validates request bodies, which may contain anything, against the types in api-types.ts and
  * key-listing.ts.
  */
 

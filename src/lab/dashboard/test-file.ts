@@ -7,7 +7,7 @@
  */
 
 import { parseU64 } from '../../core/client/index.ts';
-import type { ActionRecord } from './scene.ts';
+import type { ActionRecord } from './api-types.ts';
 
 export const TEST_FILE_NAME = 'omnikv.test.ts';
 

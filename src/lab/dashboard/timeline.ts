@@ -1,18 +1,18 @@
 /**
- * The scenes of the last ten minutes, already serialized as JSON. A scene is the result of one poll
+ * The updates of the last ten minutes, already serialized as JSON. An update is the result of one poll
  * of the cluster, from which the dashboard's page draws one frame.
  *
- * Every scene of the last minute is kept. Older scenes are thinned to one per second, plus those
- * with events. Above 16 MiB, the oldest scenes are dropped.
+ * Every update of the last minute is kept. Older updates are thinned to one per second, plus those
+ * with events. Above 16 MiB, the oldest updates are dropped.
  */
 
-import type { Scene } from './scene.ts';
+import type { DashboardUpdate } from './api-types.ts';
 
 const FULL_DETAIL_MS = 60_000;
 const KEPT_MS = 600_000;
 const MAX_LENGTH = 16 * 1024 * 1024;
 
-interface KeptScene {
+interface KeptUpdate {
   readonly seq: number;
   readonly atMs: number;
   readonly hasEvent: boolean;
@@ -21,10 +21,10 @@ interface KeptScene {
 
 export class Timeline {
   /** Both lists are sorted oldest first, and `#recent` continues where `#older` ends. */
-  readonly #older: KeptScene[] = [];
-  readonly #recent: KeptScene[] = [];
+  readonly #older: KeptUpdate[] = [];
+  readonly #recent: KeptUpdate[] = [];
   readonly #maxLength: number;
-  /** The total length of the JSON. Scenes contain no user data, so a character takes one byte. */
+  /** The total length of the JSON. Updates contain no user data, so a character takes one byte. */
   #length = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -32,9 +32,9 @@ export class Timeline {
     this.#maxLength = maxLength;
   }
 
-  add(scene: Scene): void {
-    const { seq, atMs, events } = scene;
-    const json = JSON.stringify(scene);
+  add(update: DashboardUpdate): void {
+    const { seq, atMs, events } = update;
+    const json = JSON.stringify(update);
     this.#recent.push({ seq, atMs, hasEvent: events.length > 0, json });
     this.#length += json.length;
     while (isBefore(this.#recent[0], atMs - FULL_DETAIL_MS)) this.#thinOut();
@@ -44,26 +44,26 @@ export class Timeline {
   }
 
   /**
-   * Resolves at once if a scene newer than `seq` exists, otherwise when the next scene is added.
+   * Resolves at once if an update newer than `seq` exists, otherwise when the next update is added.
    */
   async waitBeyond(seq: number): Promise<void> {
     const last = this.#recent.at(-1)?.seq ?? 0;
     if (last <= seq) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Returns the JSON of all scenes newer than `seq`, oldest first. */
+  /** Returns the JSON of all updates newer than `seq`, oldest first. */
   after(seq: number): readonly string[] {
-    const isNewer = (scene: KeptScene) => scene.seq > seq;
+    const isNewer = (update: KeptUpdate) => update.seq > seq;
     const newer = [...this.#older.filter(isNewer), ...this.#recent.filter(isNewer)];
     return newer.map(({ json }) => json);
   }
 
   #thinOut(): void {
-    const scene = this.#recent.shift()!;
+    const update = this.#recent.shift()!;
     const last = this.#older.at(-1);
-    const isFirstOfSecond = last === undefined || secondOf(last) !== secondOf(scene);
-    if (isFirstOfSecond || scene.hasEvent) this.#older.push(scene);
-    else this.#length -= scene.json.length;
+    const isFirstOfSecond = last === undefined || secondOf(last) !== secondOf(update);
+    if (isFirstOfSecond || update.hasEvent) this.#older.push(update);
+    else this.#length -= update.json.length;
   }
 
   #forgetOldest(): void {
@@ -72,10 +72,10 @@ export class Timeline {
   }
 }
 
-function isBefore(scene: KeptScene | undefined, atMs: number): boolean {
-  return scene !== undefined && scene.atMs < atMs;
+function isBefore(update: KeptUpdate | undefined, atMs: number): boolean {
+  return update !== undefined && update.atMs < atMs;
 }
 
-function secondOf({ atMs }: KeptScene): number {
+function secondOf({ atMs }: KeptUpdate): number {
   return Math.floor(atMs / 1_000);
 }

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { expectReply, type Client } from '../../core/client/index.ts';
 import { OmnikvError, UnknownOutcomeError } from '../../core/base/errors.ts';
-import type { WriterOutcome, WriterStatus } from './scene.ts';
+import type { WriterOutcome, WriterStatus } from './api-types.ts';
 
 const PERIOD_MS = 200;
 /** Also limits a writer to `DEADLINE_MS / PERIOD_MS` writes in flight. */

@@ -1,6 +1,6 @@
 /**
- * The root component. A scene is the cluster's state at one poll. The cluster's view draws
- * the latest or a past one. Actions are disabled while a past scene is shown or the server
+ * The root component. Each update is one poll of the cluster. The cluster's view draws
+ * the latest or a past one. Actions are disabled while a past update is shown or the server
  * is unreachable.
  */
 
@@ -18,14 +18,14 @@ import { asSentence, timeText } from './draw/format.ts';
 import { useSize } from './draw/use-size.ts';
 import { WritersCard } from './draw/writers-card.tsx';
 import { Help } from './help.tsx';
-import { sceneAt } from './history.ts';
+import { updateAt } from './history.ts';
 import { useActions, useAddress, useTheme, useWatched } from './hooks.ts';
 import { KeyForm } from './key-form.tsx';
 import { KeyBrowser } from './keys/key-browser.tsx';
 import { Overview } from './overview/overview.tsx';
 import { Stage } from './stage.tsx';
 import { linkTo, VIEWS } from './state/address.ts';
-import type { ClusterOverview, ActionRecord, Scene } from './state/scene.ts';
+import type { ClusterOverview, ActionRecord, DashboardUpdate } from './state/api-types.ts';
 import { questionBefore } from './state/commands.ts';
 import { isSame, type Selection } from './state/selection.ts';
 import type { Server } from './state/server.ts';
@@ -40,7 +40,7 @@ const REFUSED =
 
 export function App({ server }: { readonly server: Server }): JSX.Element {
   const watched = useWatched(server);
-  return watched.scenes.length === 0 ? (
+  return watched.updates.length === 0 ? (
     <Waiting watched={watched} />
   ) : (
     <Views server={server} watched={watched} />
@@ -48,7 +48,7 @@ export function App({ server }: { readonly server: Server }): JSX.Element {
 }
 
 function Views({ server, watched }: Pick<ClusterProps, 'server' | 'watched'>): JSX.Element {
-  const latest = watched.scenes.at(-1)!;
+  const latest = watched.updates.at(-1)!;
   const { address, go } = useAddress(
     latest.picture.gateways && !watched.isDemo ? 'Overview' : 'Cluster',
   );
@@ -56,13 +56,13 @@ function Views({ server, watched }: Pick<ClusterProps, 'server' | 'watched'>): J
   const [pastMs, setPastMs] = useState<number | undefined>(undefined);
   const tour = useTourProgress(latest);
   const isLive = pastMs === undefined || view !== 'Cluster';
-  const scene = isLive ? latest : (sceneAt(watched.scenes, pastMs) ?? latest);
+  const update = isLive ? latest : (updateAt(watched.updates, pastMs) ?? latest);
   const seek = (atMs: number | undefined) => {
     setPastMs(atMs === undefined || atMs >= latest.atMs ? undefined : atMs);
   };
   return (
     <>
-      <Top watched={watched} scene={scene} isLive={isLive}>
+      <Top watched={watched} update={update} isLive={isLive}>
         <nav aria-label="View">
           {VIEWS.map((name) => (
             <a
@@ -75,13 +75,13 @@ function Views({ server, watched }: Pick<ClusterProps, 'server' | 'watched'>): J
           ))}
         </nav>
       </Top>
-      {view === 'Overview' && <Overview server={server} scenes={watched.scenes} />}
+      {view === 'Overview' && <Overview server={server} updates={watched.updates} />}
       {view === 'Keys' && <KeyBrowser server={server} address={address} go={go} />}
       {view === 'Cluster' && (
         <Cluster
           server={server}
           watched={watched}
-          scene={scene}
+          update={update}
           isLive={isLive}
           seek={seek}
           tour={tour}
@@ -107,15 +107,15 @@ interface ClusterProps {
   readonly tour: TourProps['progress'];
   readonly server: Server;
   readonly watched: Watched;
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly isLive: boolean;
   readonly seek: (atMs: number | undefined) => void;
 }
 
 function Cluster(props: ClusterProps): JSX.Element {
-  const { server, watched, scene, isLive, seek } = props;
+  const { server, watched, update, isLive, seek } = props;
   const { notice, act, fail } = useActions(server);
-  const { picture: overview } = scene;
+  const { picture: overview } = update;
   const { selected, select } = useSelection(overview);
   const pid = selected?.kind === 'node' ? selected.pid : undefined;
   const [isHelpOpen, setHelpOpen] = useState(false);
@@ -123,7 +123,7 @@ function Cluster(props: ClusterProps): JSX.Element {
   const canAct = isLive && watched.contact === 'here' && !watched.isReadOnly;
   const onAct = (words: readonly string[]) => void (isConfirmed(overview, words) && act(words));
   const help = () => setHelpOpen(true);
-  useShortcuts({ overview, selected, canAct, onAct, seek, atMs: scene.atMs, onHelp: help });
+  useShortcuts({ overview, selected, canAct, onAct, seek, atMs: update.atMs, onHelp: help });
   const open = (item: Selection) => {
     select(item);
     document.querySelector<HTMLElement>('.selection button:not(:disabled)')?.focus();
@@ -134,14 +134,14 @@ function Cluster(props: ClusterProps): JSX.Element {
         {watched.isDemo && (
           <Tour
             progress={props.tour}
-            scene={watched.scenes.at(-1) ?? scene}
+            update={watched.updates.at(-1) ?? update}
             canAct={canAct}
             act={act}
           />
         )}
         <section class="card stage" aria-label="Cluster">
           <Stage
-            scene={scene}
+            update={update}
             selected={selected}
             notice={notice}
             canAct={canAct}
@@ -160,8 +160,8 @@ function Cluster(props: ClusterProps): JSX.Element {
         </aside>
         <div class="history" ref={ref}>
           <TimeLine
-            scenes={watched.scenes}
-            shown={scene}
+            updates={watched.updates}
+            shown={update}
             isLive={isLive}
             onSeek={seek}
             width={plotWidth(size.width)}
@@ -180,12 +180,12 @@ function isConfirmed(overview: ClusterOverview, words: readonly string[]): boole
 
 /** The test writers and the action history. */
 function Activity(props: ClusterProps & WritersProps): JSX.Element {
-  const { server, watched, scene, canAct, fail } = props;
+  const { server, watched, update, canAct, fail } = props;
   if (watched.isReadOnly) return <p class="card empty">This dashboard is read-only.</p>;
   const canSave = watched.contact === 'here';
   return (
     <>
-      <Writers server={server} scene={scene} canAct={canAct} fail={fail} />
+      <Writers server={server} update={update} canAct={canAct} fail={fail} />
       <ActionHistory server={server} fail={fail} actions={watched.actions} canSave={canSave} />
     </>
   );
@@ -199,25 +199,25 @@ function plotWidth(cardWidth: number): number {
 interface TopProps {
   readonly children: JSX.Element;
   readonly watched: Watched;
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly isLive: boolean;
 }
 
-function Top({ watched: { contact, directory }, scene, isLive, children }: TopProps): JSX.Element {
+function Top({ watched: { contact, directory }, update, isLive, children }: TopProps): JSX.Element {
   const { theme, change } = useTheme();
   useEffect(() => {
     document.title = `omnikv ${directory}`;
   }, [directory]);
-  const health: PageHealth = contact === 'here' || !isLive ? healthOf(scene) : 'away';
+  const health: PageHealth = contact === 'here' || !isLive ? healthOf(update) : 'away';
   const present = {
-    'none yet': scene.sentence,
-    here: scene.sentence,
+    'none yet': update.sentence,
+    here: update.sentence,
     lost: AWAY,
     refused: REFUSED,
   };
   const sentence = isLive
     ? present[contact]
-    : `${timeText(scene.atMs)}: ${asSentence(scene.sentence)}`;
+    : `${timeText(update.atMs)}: ${asSentence(update.sentence)}`;
   return (
     <>
       <Header directory={directory} health={health} sentence={sentence}>
@@ -267,24 +267,24 @@ function useSelection(overview: ClusterOverview) {
 
 interface WritersProps {
   readonly server: Server;
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly canAct: boolean;
   readonly fail: (error: unknown) => void;
 }
 
-function Writers({ server, scene, canAct, fail }: WritersProps): JSX.Element {
-  const pids = scene.picture.nodes.map(({ pid }) => pid);
+function Writers({ server, update, canAct, fail }: WritersProps): JSX.Element {
+  const pids = update.picture.nodes.map(({ pid }) => pid);
   const [chosen, setChosen] = useState<readonly number[]>(() => {
-    const leader = leaderShown(scene.picture) ?? pids[0];
+    const leader = leaderShown(update.picture) ?? pids[0];
     return [leader, pids.findLast((pid) => pid !== leader)].filter((pid) => pid !== undefined);
   });
   // Another page may have started writers (test clients that write continuously) at other nodes.
-  const running = scene.writers.map(({ node }) => node);
+  const running = update.writers.map(({ node }) => node);
   const areChosen =
     running.length === chosen.length && running.every((pid) => chosen.includes(pid));
   return (
     <WritersCard
-      writers={scene.writers}
+      writers={update.writers}
       places={running.length === 0 || areChosen ? chosen : running}
       pids={pids}
       canAct={canAct}

@@ -2,7 +2,7 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 
 import type { Notice } from './draw/notice-line.tsx';
 import { linkTo, parseAddress, type Address, type Go, type View } from './state/address.ts';
-import type { ActionRecord } from './state/scene.ts';
+import type { ActionRecord } from './state/api-types.ts';
 import type { Server } from './state/server.ts';
 import { NOTHING_YET, watch, type Watched } from './watch.ts';
 

@@ -15,11 +15,11 @@ import { ItemList } from './draw/item-list.tsx';
 import { NoticeLine, type Notice } from './draw/notice-line.tsx';
 import { distance, type Point } from './draw/place-nodes.ts';
 import { useSize } from './draw/use-size.ts';
-import type { Scene } from './state/scene.ts';
+import type { DashboardUpdate } from './state/api-types.ts';
 import type { Selection } from './state/selection.ts';
 
 export interface StageProps extends Omit<ActionsProps, 'actions'> {
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly selected: Selection | undefined;
   readonly notice: Notice | undefined;
   readonly onSelect: (selection: Selection) => void;
@@ -34,10 +34,10 @@ type CutLine = readonly [Point, Point];
 const DRAWN_PX = 8;
 
 export function Stage(props: StageProps): JSX.Element {
-  const { scene, selected, canAct, onAct, onSelect, onOpen } = props;
+  const { update, selected, canAct, onAct, onSelect, onOpen } = props;
   const { ref, size } = useSize<HTMLDivElement>();
   const [focused, setFocused] = useState<Selection | undefined>(undefined);
-  const layout = layOut(scene, size);
+  const layout = layOut(update, size);
   const { cutLine, ...pointer } = usePointer({ layout, canAct, onAct, onSelect });
   const focus = useCallback(
     (item: Selection | undefined) => {
@@ -46,7 +46,7 @@ export function Stage(props: StageProps): JSX.Element {
     },
     [onSelect],
   );
-  const isLarge = scene.picture.nodes.length + scene.picture.outsiders.length > 5;
+  const isLarge = update.picture.nodes.length + update.picture.outsiders.length > 5;
   return (
     <>
       <div
@@ -57,7 +57,7 @@ export function Stage(props: StageProps): JSX.Element {
       >
         {size.width > 0 && (
           <Graph
-            scene={scene}
+            update={update}
             field={size}
             selected={selected}
             focused={focused}
@@ -65,11 +65,11 @@ export function Stage(props: StageProps): JSX.Element {
           />
         )}
       </div>
-      <ItemList overview={scene.picture} selected={selected} onFocus={focus} onOpen={onOpen} />
+      <ItemList overview={update.picture} selected={selected} onFocus={focus} onOpen={onOpen} />
       <div class="bar">
         <Message {...props} crossed={cutLine && namesCrossed(layout, cutLine)} />
         <ActionButtons
-          actions={[...scenarios(scene.picture), healing(scene.picture)]}
+          actions={[...scenarios(update.picture), healing(update.picture)]}
           canAct={canAct}
           onAct={onAct}
         />

@@ -6,7 +6,7 @@
  * single-use code instead, and exchanges it for the token.
  */
 
-import type { CodeRequest, TokenResponse } from '../dashboard/scene.ts';
+import type { CodeRequest, TokenResponse } from '../dashboard/api-types.ts';
 import { isAddress, parseAddress } from './state/address.ts';
 import { Server } from './state/server.ts';
 

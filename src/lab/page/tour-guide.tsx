@@ -5,23 +5,23 @@ import { useState } from 'preact/hooks';
 
 import { TourCard } from './draw/tour-card.tsx';
 import type { Act } from './hooks.ts';
-import type { Scene } from './state/scene.ts';
+import type { DashboardUpdate } from './state/api-types.ts';
 import { STEP_COUNT, tourStep, type TourStep } from './draw/tour.ts';
 
 /** The caller keeps the progress, so that it survives a visit to another view. */
-export function useTourProgress({ picture }: Scene) {
+export function useTourProgress({ picture }: DashboardUpdate) {
   return useState({ number: 1, before: picture });
 }
 
 export interface TourProps {
   readonly progress: ReturnType<typeof useTourProgress>;
   /** The latest state of the cluster, even while the page shows a past one. */
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly canAct: boolean;
   readonly act: Act;
 }
 
-export function Tour({ progress, scene, canAct, act }: TourProps): JSX.Element | null {
+export function Tour({ progress, update, canAct, act }: TourProps): JSX.Element | null {
   const [{ number, before }, setStep] = progress;
   const [isActing, setActing] = useState(false);
   if (number > STEP_COUNT) return null;
@@ -33,10 +33,10 @@ export function Tour({ progress, scene, canAct, act }: TourProps): JSX.Element |
   return (
     <TourCard
       number={number}
-      step={tourStep(number, before, scene)}
+      step={tourStep(number, before, update)}
       canAct={canAct && !isActing}
       onAct={(commands) => void doAll(commands)}
-      onNext={() => setStep({ number: number + 1, before: scene.picture })}
+      onNext={() => setStep({ number: number + 1, before: update.picture })}
     />
   );
 }

@@ -4,7 +4,7 @@ import { useEffect, useRef } from 'preact/hooks';
 
 import { shortcutOf } from './draw/shortcut.ts';
 import { actionsOn, healing } from './state/commands.ts';
-import type { ClusterOverview } from './state/scene.ts';
+import type { ClusterOverview } from './state/api-types.ts';
 import type { Selection } from './state/selection.ts';
 
 export interface ShortcutsProps {

@@ -1,11 +1,11 @@
 /**
- * Long-polls the server for new scenes, each of which is the cluster's state at one moment. Polling
+ * Long-polls the server for new updates, each of which is the cluster's state at one moment. Polling
  * continues after the server has exited, so that the page reconnects when the dashboard is started
  * again.
  */
 
 import { remember } from './history.ts';
-import type { ActionRecord, Scene, ScenesAnswer } from './state/scene.ts';
+import type { ActionRecord, DashboardUpdate, UpdatesResponse } from './state/api-types.ts';
 import { ResponseError, type Server } from './state/server.ts';
 
 export interface Watched {
@@ -15,7 +15,7 @@ export interface Watched {
   /** True under `omnikv demo`, where the page shows a guided tour. */
   readonly isDemo: boolean;
   readonly isReadOnly: boolean;
-  readonly scenes: readonly Scene[];
+  readonly updates: readonly DashboardUpdate[];
   readonly actions: readonly ActionRecord[];
 }
 
@@ -24,11 +24,11 @@ export const NOTHING_YET: Watched = {
   directory: '',
   isDemo: false,
   isReadOnly: false,
-  scenes: [],
+  updates: [],
   actions: [],
 };
 
-/** The pause can be short, because the server holds each request until it has a new scene. */
+/** The pause can be short, because the server holds each request until it has a new update. */
 const PAUSE_MS = 50;
 const HIDDEN_PAUSE_MS = 2_000;
 const LOST_PAUSE_MS = 1_000;
@@ -48,7 +48,7 @@ export function watch(server: Server, onChange: (watched: Watched) => void): () 
     isAsking = true;
     clearTimeout(timer);
     try {
-      const answer = await server.scenes(run, after);
+      const answer = await server.updates(run, after);
       const isNewRun = answer.run !== run;
       run = answer.run;
       after = answer.scenes.at(-1)?.seq ?? (isNewRun ? 0 : after);
@@ -75,14 +75,14 @@ export function watch(server: Server, onChange: (watched: Watched) => void): () 
   };
 }
 
-function withAnswer(watched: Watched, answer: ScenesAnswer): Watched {
-  const { directory, isDemo, isReadOnly, scenes, deeds } = answer;
+function withAnswer(watched: Watched, answer: UpdatesResponse): Watched {
+  const { directory, isDemo, isReadOnly, scenes: updates, deeds } = answer;
   return {
     contact: 'here',
     directory,
     isDemo,
     isReadOnly,
     actions: deeds,
-    scenes: remember(watched.scenes, scenes),
+    updates: remember(watched.updates, updates),
   };
 }

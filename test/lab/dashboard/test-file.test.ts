@@ -1,7 +1,7 @@
 /** The dashboard exports its actions as a test that replays them. */
 
 import { expect, it } from 'vitest';
-import type { ActionRecord } from '../../../src/lab/dashboard/scene.ts';
+import type { ActionRecord } from '../../../src/lab/dashboard/api-types.ts';
 import { testFileOf } from '../../../src/lab/dashboard/test-file.ts';
 
 function action(atMs: number, line: string, state: ActionRecord['state'] = 'done'): ActionRecord {

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { archiveLines } from '../../../src/features/backup/admin/archive-health.ts';
 import { BackupCard } from '../../../src/lab/page/overview/status-cards.tsx';
 import { labStatus } from '../../support/lab-status.ts';
-import { sceneOf } from '../../support/made-up-scenes.ts';
+import { updateOf } from '../../support/made-up-updates.ts';
 import { textOf } from '../../support/markup.ts';
 
 const FAILING = {
@@ -32,5 +32,5 @@ it.each([
   const archive = { ...FAILING, isInherited: false, keptBytes: 0, ...facts };
   const lab = { nodes: 3, leader: 1, says: { 1: { archive } } };
   const cause = archiveLines(labStatus(lab)).find((line) => line.includes('EACCES'))!;
-  expect(textOf(h(BackupCard, sceneOf(lab)))).toContain(cause.replace('archive', 'Archive'));
+  expect(textOf(h(BackupCard, updateOf(lab)))).toContain(cause.replace('archive', 'Archive'));
 });

@@ -5,12 +5,12 @@ import { expect, it } from 'vitest';
 import { actionsOn, healing, scenarios } from '../../../src/lab/page/state/commands.ts';
 import { nodeViews } from '../../../src/lab/page/draw/node-view.ts';
 import type { Lab } from '../../support/lab-status.ts';
-import { sceneOf } from '../../support/made-up-scenes.ts';
+import { updateOf } from '../../support/made-up-updates.ts';
 
 const FIVE: Lab = { nodes: 5, leader: 1 };
 
 function offered(lab: Lab, pid: number): readonly string[] {
-  const { picture } = sceneOf(lab);
+  const { picture } = updateOf(lab);
   return actionsOn(picture, { kind: 'node', pid }).map(({ key, words }) => {
     return `${key}: ${words?.join(' ') ?? '-'}`;
   });
@@ -36,7 +36,7 @@ it.each<[what: string, lab: Lab, pid: number, commands: readonly string[]]>([
 });
 
 it('a link can be cut, in one direction too, made slow or lossy, and healed', () => {
-  const actions = actionsOn(sceneOf(FIVE).picture, { kind: 'link', a: 1, b: 3 });
+  const actions = actionsOn(updateOf(FIVE).picture, { kind: 'link', a: 1, b: 3 });
   expect(actions.map(({ words }) => words?.join(' '))).toEqual([
     'cut 1-3',
     'cut 1>3',
@@ -57,7 +57,7 @@ it.each<[Lab['faults'], string[]]>([
   ],
   [{ '1>3': { delayMs: 80 } }, ['Delay 50 ms: --delay 50ms', 'Only drop 5 %: --drop 5%']],
 ])('a button keeps the other faults of a link, or says that it does not: %j', (faults, buttons) => {
-  const { picture } = sceneOf({ ...FIVE, faults: faults! });
+  const { picture } = updateOf({ ...FIVE, faults: faults! });
   const actions = actionsOn(picture, { kind: 'link', a: 1, b: 3 }).slice(3, 5);
   expect(actions.map(({ label, words }) => `${label}: ${words!.slice(2).join(' ')}`)).toEqual(
     buttons,
@@ -66,7 +66,7 @@ it.each<[Lab['faults'], string[]]>([
 
 it('scenarios need three nodes, and a cluster that runs', () => {
   const words = (lab: Lab) =>
-    scenarios(sceneOf(lab).picture).map((action) => action.words?.join(' '));
+    scenarios(updateOf(lab).picture).map((action) => action.words?.join(' '));
   const all = ['scenario quorum-loss', 'scenario constrained', 'scenario chained'];
   expect(words({ nodes: 4, leader: 1 })).toEqual(all);
   expect(words({ nodes: 3, leader: 1 })).toEqual([undefined, undefined, all[2]]);
@@ -75,7 +75,7 @@ it('scenarios need three nodes, and a cluster that runs', () => {
 });
 
 it('a loss of the quorum is not offered if the leader and one follower can still write', () => {
-  const { picture } = sceneOf(FIVE);
+  const { picture } = updateOf(FIVE);
   const quorum = { readQuorumSize: 4, writeQuorumSize: 2 };
   expect(scenarios(picture)[0]?.words).toEqual(['scenario', 'quorum-loss']);
   expect(scenarios({ ...picture, quorum })[0]).toMatchObject({
@@ -85,14 +85,14 @@ it('a loss of the quorum is not offered if the leader and one follower can still
 });
 
 it('heal is always offered, and is highlighted if there is something to heal', () => {
-  const tone = (lab: Lab) => healing(sceneOf(lab).picture).tone;
+  const tone = (lab: Lab) => healing(updateOf(lab).picture).tone;
   expect(tone(FIVE)).toBe('plain');
   expect(tone({ ...FIVE, cut: ['1>3'] })).toBe('primary');
 });
 
 it('a node with an injected disk fault shows it, and offers to heal it', () => {
   const diskFaults = [{ pid: 2, fault: { kind: 'stall' }, expiresAtEpochMs: undefined }] as const;
-  const picture = { ...sceneOf(FIVE).picture, diskFaults };
+  const picture = { ...updateOf(FIVE).picture, diskFaults };
   const actions = actionsOn(picture, { kind: 'node', pid: 2 }).slice(-2);
   expect(actions.map(({ words }) => words?.join(' '))).toEqual([
     'disk 2 --delay 300ms',

@@ -11,7 +11,7 @@ import type { ClusterSample } from '../events/watch-cluster.ts';
 import { describePastEvent } from '../events/describe-events.ts';
 import type { PastEvents } from '../events/past-events.ts';
 import { blockedWritesError } from '../findings/findings.ts';
-import { Scenes, type DescribedEvent, type DetailedScene } from '../../../lab/dashboard/scenes.ts';
+import { StatusUpdates, type DescribedEvent, type StatusUpdate } from '../events/status-updates.ts';
 import { drawTop, type Sample } from './draw-top.ts';
 import { timedLine, type TimedLine } from './event-lines.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
@@ -27,38 +27,38 @@ export class TopRun {
   readonly #output: Output;
   readonly #screen: Screen;
   readonly #readPast: () => PastEvents;
-  readonly #scenes: Scenes;
+  readonly #updates: StatusUpdates;
   #first: Sample | undefined;
   #samples: readonly Sample[] = [];
   #events: readonly TimedLine[] = [];
   #eventCount = 0;
-  #scene: DetailedScene | undefined;
+  #update: StatusUpdate | undefined;
 
   /** `readPast` returns the events that the nodes have logged so far. */
   constructor(output: Output, readPast: () => PastEvents = () => NO_PAST) {
     this.#output = output;
     this.#readPast = readPast;
-    this.#scenes = new Scenes({ startedAtEpochMs: Date.now(), readPast });
+    this.#updates = new StatusUpdates({ startedAtEpochMs: Date.now(), readPast });
     this.#screen = new Screen(output);
   }
 
   look(clusterSample: ClusterSample): void {
     const { atMs } = clusterSample;
-    const isFirst = this.#scene === undefined;
-    const scene = this.#scenes.next(clusterSample);
-    this.#scene = scene;
-    const sample = { atMs, decidedIdx: scene.picture.decidedIdx };
+    const isFirst = this.#update === undefined;
+    const update = this.#updates.next(clusterSample);
+    this.#update = update;
+    const sample = { atMs, decidedIdx: update.picture.decidedIdx };
     this.#first ??= sample;
     this.#samples = [...this.#samples, sample].slice(-KEPT);
     if (isFirst && this.#output.canRedraw) this.#events = this.#pastLines(atMs);
-    for (const event of scene.events) this.#add(atMs, event);
-    if (this.#output.canRedraw) this.#draw(scene, atMs);
-    else if (isFirst) this.#output.line(scene.sentence);
+    for (const event of update.events) this.#add(atMs, event);
+    if (this.#output.canRedraw) this.#draw(update, atMs);
+    else if (isFirst) this.#output.line(update.sentence);
   }
 
   /** The error that sets the exit status, based on the last poll. */
   get problem(): OmnikvError | undefined {
-    return blockedWritesError(this.#scene?.findings ?? []);
+    return blockedWritesError(this.#update?.findings ?? []);
   }
 
   /** Returns the --json summary of the whole run. */
@@ -67,12 +67,12 @@ export class TopRun {
     const whole = [this.#first, last].flatMap((sample) => sample ?? []);
     return {
       elapsedMs: Math.round(last?.atMs ?? 0),
-      leader: this.#scene?.picture.leader ?? null,
+      leader: this.#update?.picture.leader ?? null,
       decidedIdx: last?.decidedIdx ?? 0,
       decidedPerSecond: Math.round(decidedPerSecond(whole) ?? 0),
       eventCount: this.#eventCount,
       busyClients:
-        this.#scene?.picture.busyClients?.map(({ busiest, ...client }) => ({
+        this.#update?.picture.busyClients?.map(({ busiest, ...client }) => ({
           ...client,
           busiest: busiest ? { ...busiest } : null,
         })) ?? [],
@@ -99,7 +99,7 @@ export class TopRun {
     this.#output.streamItem(line);
   }
 
-  #draw({ picture, sentence, writesPerSecond }: DetailedScene, elapsedMs: number): void {
+  #draw({ picture, sentence, writesPerSecond }: StatusUpdate, elapsedMs: number): void {
     const samples = this.#samples;
     const view = {
       elapsedMs,

@@ -1,5 +1,5 @@
 /**
- * Draws the cluster as SVG, as a pure function of a scene (the cluster's state at one poll) and the
+ * Draws the cluster as SVG, as a pure function of an update (the cluster's state at one poll) and the
  * pointer state.
  *
  * The drawing is hidden from screen readers; item-list.tsx provides the accessible version.
@@ -7,7 +7,7 @@
 
 import type { JSX } from 'preact';
 
-import type { Scene } from '../state/scene.ts';
+import type { DashboardUpdate } from '../state/api-types.ts';
 import { isSame, type Selection } from '../state/selection.ts';
 import { linksCrossed, type PlacedLink, type PlacedNode } from './cut-line.ts';
 import { linkViews, type LinkView } from './link-view.ts';
@@ -24,7 +24,7 @@ import {
 } from './place-nodes.ts';
 
 export interface GraphProps {
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly field: Field;
   readonly selected: Selection | undefined;
   readonly focused: Selection | undefined;
@@ -45,12 +45,12 @@ const TEXT = 34;
 const HALF_TEXT = 36;
 const ASIDE = 24;
 
-export function layOut(scene: Scene, field: Field): GraphLayout {
-  const views = nodeViews(scene.picture);
+export function layOut(update: DashboardUpdate, field: Field): GraphLayout {
+  const views = nodeViews(update.picture);
   const places = placeNodes(views.length, field);
   const nodes = views.map((view, at) => ({ pid: view.pid, view, at: places.points[at]! }));
   const pointOf = (pid: number) => nodes.find((node) => node.pid === pid)!.at;
-  const links = linkViews(scene.picture).map((view) => {
+  const links = linkViews(update.picture).map((view) => {
     const { a, b } = view;
     return { a, b, view, ends: [pointOf(a), pointOf(b)] as const };
   });
@@ -58,8 +58,8 @@ export function layOut(scene: Scene, field: Field): GraphLayout {
 }
 
 export function Graph(props: GraphProps): JSX.Element {
-  const { scene, field, selected, focused, cutLine } = props;
-  const layout = layOut(scene, field);
+  const { update, field, selected, focused, cutLine } = props;
+  const layout = layOut(update, field);
   const marked = cutLine === undefined ? [] : linksCrossed(...cutLine, layout.links);
   const away = layout.radius + GAP;
   const lowest = Math.max(...layout.nodes.map(({ at }) => at.y));
@@ -86,7 +86,7 @@ export function Graph(props: GraphProps): JSX.Element {
           />
         );
       })}
-      <Flows scene={scene} layout={layout} />
+      <Flows update={update} layout={layout} />
       {layout.nodes.map(({ pid, view, at }, index) => (
         <NodeDrawing
           key={pid}
@@ -101,7 +101,7 @@ export function Graph(props: GraphProps): JSX.Element {
           isFocused={isSame(focused, { kind: 'node', pid })}
         />
       ))}
-      <Star scene={scene} layout={layout} />
+      <Star update={update} layout={layout} />
       {cutLine !== undefined && <Line class="cut-line" from={cutLine[0]} to={cutLine[1]} />}
     </svg>
   );
@@ -129,13 +129,13 @@ function middleOf(a: Point, b: Point): Point {
 }
 
 interface PartProps {
-  readonly scene: Scene;
+  readonly update: DashboardUpdate;
   readonly layout: GraphLayout;
 }
 
 /** The leader's star is a single element, so that CSS can animate its move to a new leader. */
-function Star({ scene, layout }: PartProps): JSX.Element | null {
-  const leader = leaderShown(scene.picture);
+function Star({ update, layout }: PartProps): JSX.Element | null {
+  const leader = leaderShown(update.picture);
   const node = layout.nodes.find(({ pid, view }) => pid === leader && view.kind === 'leads');
   if (node === undefined) return null;
   const [x, y] = [node.at.x, node.at.y - layout.radius * 0.48].map((value) => value.toFixed(1));
@@ -147,8 +147,8 @@ function Star({ scene, layout }: PartProps): JSX.Element | null {
 }
 
 /** Animates the replication from the leader to each follower with a working link. */
-function Flows({ scene, layout }: PartProps): JSX.Element {
-  const { picture: overview, writesPerSecond } = scene;
+function Flows({ update, layout }: PartProps): JSX.Element {
+  const { picture: overview, writesPerSecond } = update;
   const leader = layout.nodes.find(({ pid }) => pid === overview.leader);
   const followers = layout.nodes.flatMap(({ pid, at }) => {
     const link = overview.links.find(({ from, to }) => from === overview.leader && to === pid);

@@ -5,7 +5,7 @@
 
 import type { JSX } from 'preact';
 
-import type { ClusterOverview } from '../state/scene.ts';
+import type { ClusterOverview } from '../state/api-types.ts';
 import { isSame, nameOf, type Selection } from '../state/selection.ts';
 import { describeLink, linkViews } from './link-view.ts';
 import { describeNode, nodeViews } from './node-view.ts';

@@ -11,7 +11,7 @@
  * | off    | a dotted line: a node is down, or there is no connection |
  */
 
-import type { ClusterOverview, LinkOverview } from '../state/scene.ts';
+import type { ClusterOverview, LinkOverview } from '../state/api-types.ts';
 import { countText } from './format.ts';
 
 export interface LinkView {

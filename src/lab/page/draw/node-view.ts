@@ -18,7 +18,7 @@ import type {
   NodeOverview,
   NodeSymptom,
   NonMemberOverview,
-} from '../state/scene.ts';
+} from '../state/api-types.ts';
 import { countdownText, entriesText } from './format.ts';
 
 export type NodeKind = 'leads' | 'connected' | 'alone' | 'paused' | 'down' | 'silent' | 'outside';

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 
-import type { ClusterOverview } from '../state/scene.ts';
+import type { ClusterOverview } from '../state/api-types.ts';
 import { asSentence, bytesText, countText } from './format.ts';
 
 export function NodesCard({ overview }: { readonly overview: ClusterOverview }): JSX.Element {

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'preact';
 
-import type { ActionRecord } from '../state/scene.ts';
+import type { ActionRecord } from '../state/api-types.ts';
 import { escapeInvisible, UserText } from './user-text.tsx';
 
 export interface Notice {

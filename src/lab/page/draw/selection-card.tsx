@@ -8,7 +8,7 @@ import type {
   LinkOverview,
   NodeOverview,
   NonMemberOverview,
-} from '../state/scene.ts';
+} from '../state/api-types.ts';
 import type { Selection } from '../state/selection.ts';
 import { ActionButtons, type ActionsProps } from './buttons.tsx';
 import { faultText } from './link-view.ts';

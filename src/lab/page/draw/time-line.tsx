@@ -1,5 +1,5 @@
 /**
- * Plots the write rate, the leaders and the events, with a slider that selects a past scene (the
+ * Plots the write rate, the leaders and the events, with a slider that selects a past update (the
  * cluster's state at one poll).
  *
  * The plot is drawn at its measured width, so that text is not stretched.
@@ -7,7 +7,7 @@
 
 import type { JSX } from 'preact';
 
-import type { Scene } from '../state/scene.ts';
+import type { DashboardUpdate } from '../state/api-types.ts';
 import {
   curveOf,
   eventsOf,
@@ -19,13 +19,13 @@ import {
 import { asSentence, countText, timeText } from './format.ts';
 
 export interface TimeLineProps {
-  readonly scenes: readonly Scene[];
-  /** The scene that the page shows. */
-  readonly shown: Scene;
+  readonly updates: readonly DashboardUpdate[];
+  /** The update that the page shows. */
+  readonly shown: DashboardUpdate;
   readonly isLive: boolean;
   /** The width of the plot in pixels. */
   readonly width: number;
-  /** Shows the scene at this time. Undefined returns to the live view. */
+  /** Shows the update at this time. Undefined returns to the live view. */
   readonly onSeek: (atMs: number | undefined) => void;
 }
 
@@ -34,9 +34,9 @@ const HEIGHT = 36;
 const INSET = 8;
 
 export function TimeLine(props: TimeLineProps): JSX.Element {
-  const { scenes, shown, isLive, onSeek } = props;
-  const { fromMs, toMs } = spanOf(scenes);
-  const reason = latestEventOf(scenes, shown.atMs);
+  const { updates, shown, isLive, onSeek } = props;
+  const { fromMs, toMs } = spanOf(updates);
+  const reason = latestEventOf(updates, shown.atMs);
   const seconds = Math.round((toMs - fromMs) / 1_000);
   const seek = (value: number) => onSeek(value >= seconds ? undefined : fromMs + value * 1_000);
   return (
@@ -77,11 +77,11 @@ export function TimeLine(props: TimeLineProps): JSX.Element {
   );
 }
 
-function Plot({ scenes, shown, isLive, width }: TimeLineProps): JSX.Element {
-  const span = spanOf(scenes);
+function Plot({ updates, shown, isLive, width }: TimeLineProps): JSX.Element {
+  const span = spanOf(updates);
   const inner = Math.max(width - 2 * INSET, 1);
   const xOf = (atMs: number) => INSET + ((atMs - span.fromMs) / (span.toMs - span.fromMs)) * inner;
-  const runs = curveOf(scenes, span, inner / 3).map((run) => {
+  const runs = curveOf(updates, span, inner / 3).map((run) => {
     return run.map(({ x, y }) => [INSET + x * inner, HEIGHT - 1 - y * (HEIGHT - 8)].map(tenth));
   });
   const now = tenth(xOf(shown.atMs));
@@ -102,12 +102,12 @@ function Plot({ scenes, shown, isLive, width }: TimeLineProps): JSX.Element {
           </g>
         );
       })}
-      {eventsOf(scenes).map(({ atMs, text }) => (
+      {eventsOf(updates).map(({ atMs, text }) => (
         <path key={atMs} class="mark" d={`M${tenth(xOf(atMs))} 0v6`}>
           <title>{`${timeText(atMs)} ${text}`}</title>
         </path>
       ))}
-      {leadershipPeriodsOf(scenes).map((period) => (
+      {leadershipPeriodsOf(updates).map((period) => (
         <Band
           key={period.fromMs}
           period={period}
@@ -125,7 +125,7 @@ interface BandProps {
   readonly period: LeadershipPeriod;
   readonly from: number;
   readonly to: number;
-  /** The band's node is the leader in the scene that the page shows. */
+  /** The band's node is the leader in the update that the page shows. */
   readonly isShown: boolean;
 }
 

@@ -1,9 +1,9 @@
 /**
- * Derives the timeline's data from scenes: leadership periods, events and the write rate. A scene
+ * Derives the timeline's data from updates: leadership periods, events and the write rate. An update
  * is the cluster's state at one poll.
  */
 
-import type { Scene } from '../state/scene.ts';
+import type { DashboardUpdate } from '../state/api-types.ts';
 
 export interface LeadershipPeriod {
   /** Undefined for a period without a leader. */
@@ -17,7 +17,7 @@ export interface TimelineEvent {
   readonly text: string;
 }
 
-/** A longer gap between two scenes means that the dashboard was not running. */
+/** A longer gap between two updates means that the dashboard was not running. */
 const AWAY_MS = 4_000;
 const RELAY_FOLLOWS_MS = 10_000;
 /** The timeline spans at least a minute, even if there is less history. */
@@ -28,29 +28,31 @@ export interface Span {
   readonly toMs: number;
 }
 
-export function spanOf(scenes: readonly Scene[]): Span {
-  const toMs = scenes.at(-1)?.atMs ?? 0;
-  return { fromMs: Math.min(scenes[0]?.atMs ?? toMs, toMs - SHORTEST_MS), toMs };
+export function spanOf(updates: readonly DashboardUpdate[]): Span {
+  const toMs = updates.at(-1)?.atMs ?? 0;
+  return { fromMs: Math.min(updates[0]?.atMs ?? toMs, toMs - SHORTEST_MS), toMs };
 }
 
-export function leadershipPeriodsOf(scenes: readonly Scene[]): readonly LeadershipPeriod[] {
+export function leadershipPeriodsOf(
+  updates: readonly DashboardUpdate[],
+): readonly LeadershipPeriod[] {
   const periods: LeadershipPeriod[] = [];
-  let before: Scene | undefined;
-  for (const scene of scenes) {
-    const { atMs, picture: overview } = scene;
+  let before: DashboardUpdate | undefined;
+  for (const update of updates) {
+    const { atMs, picture: overview } = update;
     const last = periods.at(-1);
     const isAway = before !== undefined && atMs - before.atMs > AWAY_MS;
     if (last !== undefined && !isAway) periods[periods.length - 1] = { ...last, toMs: atMs };
     if (last === undefined || isAway || last.leader !== overview.leader) {
       periods.push({ leader: overview.leader, fromMs: atMs, toMs: atMs });
     }
-    before = scene;
+    before = update;
   }
   return periods;
 }
 
-export function eventsOf(scenes: readonly Scene[]): readonly TimelineEvent[] {
-  return scenes.flatMap(({ atMs, events }) => {
+export function eventsOf(updates: readonly DashboardUpdate[]): readonly TimelineEvent[] {
+  return updates.flatMap(({ atMs, events }) => {
     return events.length === 0 ? [] : [{ atMs, text: events.map(({ text }) => text).join('; ') }];
   });
 }
@@ -60,10 +62,10 @@ export function eventsOf(scenes: readonly Scene[]): readonly TimelineEvent[] {
  * event instead of replacing it.
  */
 export function latestEventOf(
-  scenes: readonly Scene[],
+  updates: readonly DashboardUpdate[],
   untilMs: number,
 ): TimelineEvent | undefined {
-  const past = scenes.filter(({ atMs, events }) => atMs <= untilMs && events.length > 0);
+  const past = updates.filter(({ atMs, events }) => atMs <= untilMs && events.length > 0);
   const lastMs = past.at(-1)?.atMs ?? 0;
   const cause = past.findLastIndex(({ atMs, events }) => {
     return lastMs - atMs <= RELAY_FOLLOWS_MS && events.some(({ kind }) => kind !== 'relay');
@@ -77,22 +79,22 @@ export function latestEventOf(
  * starts a new run of points.
  */
 export function curveOf(
-  scenes: readonly Scene[],
+  updates: readonly DashboardUpdate[],
   span: Span,
   count: number,
 ): readonly (readonly { readonly x: number; readonly y: number }[])[] {
-  const most = Math.max(10, ...scenes.map(({ writesPerSecond }) => writesPerSecond));
+  const most = Math.max(10, ...updates.map(({ writesPerSecond }) => writesPerSecond));
   const stepMs = (span.toMs - span.fromMs) / count;
   const runs: { x: number; y: number }[][] = [];
   let lastMs = Number.NEGATIVE_INFINITY;
-  for (const { atMs, writesPerSecond } of scenes) {
+  for (const { atMs, writesPerSecond } of updates) {
     const run = runs.at(-1);
     const point = {
       x: (atMs - span.fromMs) / (span.toMs - span.fromMs),
       y: writesPerSecond / most,
     };
     if (run === undefined || atMs - lastMs > AWAY_MS) runs.push([point]);
-    // Skip a scene that is too close to the previous point, unless writes stopped in it.
+    // Skip an update that is too close to the previous point, unless writes stopped in it.
     else if (atMs - lastMs < stepMs && (writesPerSecond > 0 || run.at(-1)?.y === 0)) continue;
     else run.push(point);
     lastMs = atMs;

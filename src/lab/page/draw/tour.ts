@@ -6,7 +6,7 @@
  */
 
 import { leaderShown } from './node-view.ts';
-import type { ClusterOverview, Scene } from '../state/scene.ts';
+import type { ClusterOverview, DashboardUpdate } from '../state/api-types.ts';
 
 export interface TourStep {
   readonly title: string;
@@ -21,14 +21,18 @@ export interface TourStep {
 export const STEP_COUNT = 4;
 
 /**
- * `number` counts from 1. `before` is the cluster's state when the step began, and `scene` holds
+ * `number` counts from 1. `before` is the cluster's state when the step began, and `update` holds
  * its state at the latest poll.
  */
-export function tourStep(number: number, before: ClusterOverview, scene: Scene): TourStep {
-  return [crash, cut, loseQuorum, heal][number - 1]!(before, scene);
+export function tourStep(
+  number: number,
+  before: ClusterOverview,
+  update: DashboardUpdate,
+): TourStep {
+  return [crash, cut, loseQuorum, heal][number - 1]!(before, update);
 }
 
-function crash(before: ClusterOverview, { picture: overview, health }: Scene): TourStep {
+function crash(before: ClusterOverview, { picture: overview, health }: DashboardUpdate): TourStep {
   const old = leaderShown(before) ?? 1;
   const isDone = health === 'serving' && overview.leader !== old;
   return {
@@ -42,7 +46,10 @@ function crash(before: ClusterOverview, { picture: overview, health }: Scene): T
   };
 }
 
-function cut(before: ClusterOverview, { picture: overview, writers, health }: Scene): TourStep {
+function cut(
+  before: ClusterOverview,
+  { picture: overview, writers, health }: DashboardUpdate,
+): TourStep {
   const leader = leaderShown(before) ?? 1;
   const followers = before.nodes.filter(({ pid, state }) => pid !== leader && state === 'running');
   const written = followers.find(({ pid }) => writers.some(({ node }) => node === pid));
@@ -61,7 +68,10 @@ function cut(before: ClusterOverview, { picture: overview, writers, health }: Sc
   };
 }
 
-function loseQuorum(before: ClusterOverview, { picture: overview, health }: Scene): TourStep {
+function loseQuorum(
+  before: ClusterOverview,
+  { picture: overview, health }: DashboardUpdate,
+): TourStep {
   const old = leaderShown(before);
   const isDone = health === 'serving' && overview.leader !== old;
   return {
@@ -75,7 +85,7 @@ function loseQuorum(before: ClusterOverview, { picture: overview, health }: Scen
   };
 }
 
-function heal(_before: ClusterOverview, { picture: overview, health }: Scene): TourStep {
+function heal(_before: ClusterOverview, { picture: overview, health }: DashboardUpdate): TourStep {
   const isWhole =
     overview.nodes.every(({ state }) => state === 'running') &&
     overview.links.every(({ fault }) => fault === undefined);

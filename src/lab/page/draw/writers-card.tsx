@@ -7,7 +7,7 @@
 
 import type { JSX } from 'preact';
 
-import type { WriterOutcome, WriterStatus } from '../state/scene.ts';
+import type { WriterOutcome, WriterStatus } from '../state/api-types.ts';
 
 export interface WritersCardProps {
   readonly writers: readonly WriterStatus[];

@@ -5,9 +5,9 @@ import type { JSX } from 'preact';
 import { formatByteRate, formatConnection } from '../../../core/base/text.ts';
 import { countText } from '../draw/format.ts';
 import { UserText } from '../draw/user-text.tsx';
-import type { Scene } from '../state/scene.ts';
+import type { DashboardUpdate } from '../state/api-types.ts';
 
-export function ClientsCard({ picture: { busyClients = [] } }: Scene): JSX.Element {
+export function ClientsCard({ picture: { busyClients = [] } }: DashboardUpdate): JSX.Element {
   return (
     <section class="card clients" aria-label="Busiest clients">
       <h2>

@@ -5,7 +5,7 @@ import type { JSX } from 'preact';
 import type { Point } from '../../dashboard/key-listing.ts';
 import { bytesText, millisecondsText, numberText } from '../draw/format.ts';
 import { Problem } from '../keys/parts.tsx';
-import type { Scene } from '../state/scene.ts';
+import type { DashboardUpdate } from '../state/api-types.ts';
 import type { Server } from '../state/server.ts';
 import { usePolled } from '../state/use-polled.ts';
 import { Chart, type ChartProps } from './chart.tsx';
@@ -16,19 +16,19 @@ import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.tsx';
 
 interface OverviewProps {
   readonly server: Server;
-  readonly scenes: readonly Scene[];
+  readonly updates: readonly DashboardUpdate[];
 }
 
 const NO_QUERY = {};
 
-export function Overview({ server, scenes }: OverviewProps): JSX.Element {
+export function Overview({ server, updates }: OverviewProps): JSX.Element {
   const polled = usePolled(server, 'overview', NO_QUERY);
   const figures = polled.last?.answer;
-  const latest = scenes.at(-1)!;
-  const series = (valueOf: (scene: Scene) => number | undefined) => ({
+  const latest = updates.at(-1)!;
+  const series = (valueOf: (update: DashboardUpdate) => number | undefined) => ({
     value: valueOf(latest),
-    points: scenes
-      .map((scene) => [scene.atMs, valueOf(scene)] as const)
+    points: updates
+      .map((update) => [update.atMs, valueOf(update)] as const)
       .filter((point): point is Point => point[1] !== undefined),
   });
   const latencies = figures?.latencies ?? [];
@@ -54,7 +54,7 @@ export function Overview({ server, scenes }: OverviewProps): JSX.Element {
         note={budgetText(latest)}
         format={bytesText}
         isBinary
-        {...series((scene) => fullestMemory(scene)?.usedBytes)}
+        {...series((update) => fullestMemory(update)?.usedBytes)}
       />
       <div class="column wide">
         <QueuesCard figures={figures} />
@@ -87,19 +87,19 @@ function Figure({ title, note, value, points, format, isBinary }: FigureProps): 
   );
 }
 
-function commandRate({ picture: { gateways = [] } }: Scene): number | undefined {
+function commandRate({ picture: { gateways = [] } }: DashboardUpdate): number | undefined {
   const rates = gateways.flatMap(({ commandsPerSecond }) => commandsPerSecond ?? []);
   return rates.length === 0 ? undefined : rates.reduce((sum, rate) => sum + rate);
 }
 
 /** The node that is closest to its budget limits the cluster. */
-function fullestMemory({ picture }: Scene) {
+function fullestMemory({ picture }: DashboardUpdate) {
   const all = picture.nodes.flatMap(({ memory }) => memory ?? []);
   return all.sort((a, b) => b.usedBytes / b.budgetBytes - a.usedBytes / a.budgetBytes)[0];
 }
 
-function budgetText(scene: Scene): string | undefined {
-  const memory = fullestMemory(scene);
+function budgetText(update: DashboardUpdate): string | undefined {
+  const memory = fullestMemory(update);
   if (memory === undefined) return undefined;
   const percent = Math.floor((100 * memory.usedBytes) / memory.budgetBytes);
   return `of ${bytesText(memory.budgetBytes)} (${percent}%)`;

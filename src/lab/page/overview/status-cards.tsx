@@ -4,9 +4,9 @@ import type { JSX } from 'preact';
 
 import { asSentence, countdownText, countText, timeText } from '../draw/format.ts';
 import { UserText } from '../draw/user-text.tsx';
-import type { Scene } from '../state/scene.ts';
+import type { DashboardUpdate } from '../state/api-types.ts';
 
-export function GatewaysCard({ picture: { gateways = [] } }: Scene): JSX.Element {
+export function GatewaysCard({ picture: { gateways = [] } }: DashboardUpdate): JSX.Element {
   return (
     <section class="card gateways">
       <h2>Redis gateways</h2>
@@ -33,7 +33,7 @@ export function GatewaysCard({ picture: { gateways = [] } }: Scene): JSX.Element
   );
 }
 
-export function ZonesCard({ picture: { zones } }: Scene): JSX.Element | null {
+export function ZonesCard({ picture: { zones } }: DashboardUpdate): JSX.Element | null {
   if (zones === undefined) return null;
   const summary = asSentence(zones.summary);
   return (
@@ -52,7 +52,7 @@ export function ZonesCard({ picture: { zones } }: Scene): JSX.Element | null {
   );
 }
 
-const ARCHIVE_PROBLEMS: readonly Scene['findings'][number]['id'][] = [
+const ARCHIVE_PROBLEMS: readonly DashboardUpdate['findings'][number]['id'][] = [
   'archiverDown',
   'archiveMissing',
   'archiveBehind',
@@ -66,7 +66,7 @@ export function BackupCard({
   backupNotes = [],
   archiveErrors = [],
   picture: { archive },
-}: Scene): JSX.Element {
+}: DashboardUpdate): JSX.Element {
   const problems = findings.filter(({ id }) => ARCHIVE_PROBLEMS.includes(id));
   const { windowStartMs = null, ageMs = null, gapCount, isStale } = archive ?? {};
   const hasWindow = windowStartMs !== null && ageMs !== null;

@@ -6,7 +6,7 @@
  * do not move under the pointer.
  */
 
-import type { ClusterOverview, LinkOverview, NodeOverview } from './scene.ts';
+import type { ClusterOverview, LinkOverview, NodeOverview } from './api-types.ts';
 import type { Selection } from './selection.ts';
 
 export interface Action {

@@ -13,9 +13,9 @@ import type {
   ActionRequest,
   ErrorResponse,
   RunResponse,
-  ScenesAnswer,
+  UpdatesResponse,
   WritersRequest,
-} from '../../dashboard/scene.ts';
+} from '../../dashboard/api-types.ts';
 
 /**
  * A link has no token, and a new tab has no session storage. The tabs therefore share the key that is
@@ -55,13 +55,13 @@ export class Server {
   }
 
   /**
-   * Waits for the scenes (the cluster's state at each poll) that are newer than scene number
+   * Waits for the updates (the cluster's state at each poll) that are newer than update number
    * `after`. The numbers restart with each run of the server.
    */
-  async scenes(run: string, after: number): Promise<ScenesAnswer> {
+  async updates(run: string, after: number): Promise<UpdatesResponse> {
     const query = new URLSearchParams({ run, after: String(after) });
     const response = await this.#ask(`/api/scenes?${query.toString()}`);
-    return (await response.json()) as ScenesAnswer;
+    return (await response.json()) as UpdatesResponse;
   }
 
   /** Rejects unless the server accepts the token. */

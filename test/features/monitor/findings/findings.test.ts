@@ -18,7 +18,7 @@ import { sentenceOn, statusToJson } from '../../../../src/features/monitor/findi
 import type { ClusterStatus, ManagedCluster } from '../../../../src/core/admin/index.ts';
 import { fullOverviewOf } from '../../../../src/features/monitor/findings/full-overview.ts';
 import { describeAnswers } from '../../../../src/core/admin/status/cluster-status.ts';
-import { Scenes } from '../../../../src/lab/dashboard/scenes.ts';
+import { StatusUpdates } from '../../../../src/features/monitor/events/status-updates.ts';
 import { Prng } from '../../../../src/lab/simulator/base/prng.ts';
 import { healthOf } from '../../../../src/lab/page/draw/health.ts';
 import {
@@ -36,11 +36,11 @@ import { labStatus } from '../../../support/lab-status.ts';
 const idsOf = (status: ClusterStatus) => findingsOf(status).map(({ id }) => id);
 
 function badgeOf(status: ClusterStatus): string {
-  const scenes = new Scenes({
+  const updates = new StatusUpdates({
     startedAtEpochMs: 0,
     readPast: () => ({ nowEpochMs: 0, events: [] }),
   });
-  return healthOf(scenes.next({ status, overview: fullOverviewOf(status), atMs: 0 }));
+  return healthOf(updates.next({ status, overview: fullOverviewOf(status), atMs: 0 }));
 }
 
 describe('the table of conditions', () => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 
 import { healthOf } from '../../../../src/lab/page/draw/health.ts';
 import type { Lab } from '../../../support/lab-status.ts';
-import { sceneOf } from '../../../support/made-up-scenes.ts';
+import { updateOf } from '../../../support/made-up-updates.ts';
 
 it.each<[fault: Partial<Lab>, health: string]>([
   [{}, 'serving'],
@@ -20,5 +20,5 @@ it.each<[fault: Partial<Lab>, health: string]>([
   ],
   [{ down: [3, 4, 5] }, 'unavailable'],
 ])('the badge of five nodes with %j says %s', (fault, health) => {
-  expect(healthOf(sceneOf({ nodes: 5, leader: 1, ...fault }))).toBe(health);
+  expect(healthOf(updateOf({ nodes: 5, leader: 1, ...fault }))).toBe(health);
 });

@@ -6,13 +6,13 @@ import { describe, expect, it } from 'vitest';
 import { describeLink, linkViews } from '../../../../src/lab/page/draw/link-view.ts';
 import { LinkDrawing } from '../../../../src/lab/page/draw/link.tsx';
 import type { Lab } from '../../../support/lab-status.ts';
-import { sceneOf } from '../../../support/made-up-scenes.ts';
+import { updateOf } from '../../../support/made-up-updates.ts';
 import { markupOf, textOf } from '../../../support/markup.ts';
 
 const THREE: Lab = { nodes: 3, leader: 1 };
 
 function viewOf(lab: Lab) {
-  return linkViews(sceneOf(lab).picture).find(({ a, b }) => a === 1 && b === 3)!;
+  return linkViews(updateOf(lab).picture).find(({ a, b }) => a === 1 && b === 3)!;
 }
 
 /** The marks on the link, from node 1 on the left to node 3 on the right. */

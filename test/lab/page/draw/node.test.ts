@@ -6,16 +6,16 @@ import { describe, expect, it, test } from 'vitest';
 import { Graph } from '../../../../src/lab/page/draw/graph.tsx';
 import { describeNode, leaderShown, nodeViews } from '../../../../src/lab/page/draw/node-view.ts';
 import type { Lab } from '../../../support/lab-status.ts';
-import { sceneOf } from '../../../support/made-up-scenes.ts';
+import { updateOf } from '../../../support/made-up-updates.ts';
 import { markupOf, textOf } from '../../../support/markup.ts';
 
 const FIELD = { width: 720, height: 500 };
 const FIVE: Lab = { nodes: 5, leader: 1 };
 
 function drawn(lab: Lab, pid: number): string {
-  const scene = sceneOf(lab);
+  const update = updateOf(lab);
   const nothing = { selected: undefined, focused: undefined, cutLine: undefined };
-  const markup = markupOf(h(Graph, { scene, field: FIELD, ...nothing }));
+  const markup = markupOf(h(Graph, { update, field: FIELD, ...nothing }));
   const [, node = ''] = markup.split(`data-node="${pid}"`);
   const before = markup.slice(0, markup.indexOf(`data-node="${pid}"`));
   const classes = before.slice(before.lastIndexOf('class="') + 7, before.lastIndexOf('"'));
@@ -94,7 +94,7 @@ describe('a node', () => {
   });
 
   it('that has no vote is labelled as joining or removed', () => {
-    const { picture } = sceneOf(FIVE);
+    const { picture } = updateOf(FIVE);
     const joining = {
       pid: 6,
       state: 'running',
@@ -112,7 +112,7 @@ describe('a node', () => {
   });
 
   it('has a text description for screen readers', () => {
-    const { picture } = sceneOf({ ...FIVE, down: [5], cut: ['3-4'] });
+    const { picture } = updateOf({ ...FIVE, down: [5], cut: ['3-4'] });
     expect(nodeViews(picture).map((view) => describeNode(picture, view))).toEqual([
       'node 1, leader, reaches 4 of 5',
       'node 2, follower, reaches 4 of 5',
@@ -124,15 +124,15 @@ describe('a node', () => {
 });
 
 it("no node has the leader's star in a stopped cluster", () => {
-  const scene = sceneOf({ nodes: 3, down: [1, 2, 3] });
+  const update = updateOf({ nodes: 3, down: [1, 2, 3] });
   const props = { selected: undefined, focused: undefined, cutLine: undefined };
-  const graph = h(Graph, { scene, field: FIELD, ...props });
+  const graph = h(Graph, { update, field: FIELD, ...props });
   expect(markupOf(graph)).not.toContain('star');
   expect(textOf(graph)).toEqual(['1', 'down', '2', 'down', '3', 'down']);
 });
 
 test('the star marks the leader of the newer configuration, even if its ballot number is lower', () => {
-  const { picture } = sceneOf(FIVE);
+  const { picture } = updateOf(FIVE);
   const claims = (pid: number, configurationId: number, n: number) => ({
     ...picture.nodes[pid - 1]!,
     ...{ isLeader: true, ballot: { configurationId, n, priority: 0, pid } },

@@ -1,33 +1,22 @@
 /**
- * Turns samples of the cluster's status into scenes, the data for one frame of a display. A scene
- * adds a summary, the events since the previous sample, the write rate and the length of any
- * outage. Times come from the samples, so this module reads no clock.
+ * Turns each poll of the cluster's status into an update for a display. An update adds a summary,
+ * the events since the previous poll, the write rate and the length of any outage. Times come from
+ * the samples, so this module reads no clock.
  *
- * `omnikv top` and the dashboard both draw scenes, so they cannot disagree.
+ * `omnikv top` and the dashboard both draw these updates, so they cannot disagree.
  */
 
-import { renderAll, type Audience } from '../../core/base/advice/index.ts';
-import { archiveErrors } from '../../features/backup/admin/archive-health.ts';
-import { backupNotes } from '../../features/backup/admin/backup-overview.ts';
-import {
-  decidedPerSecond,
-  eventsBetween,
-  NO_HISTORY,
-  historyAfter,
-} from '../../features/monitor/events/cluster-events.ts';
-import type { ClusterEvent } from '../../features/monitor/events/cluster-events.ts';
-import type { FullOverview } from '../../features/monitor/findings/full-overview.ts';
-import { describeEvent } from '../../features/monitor/events/describe-events.ts';
-import type { PastEvents } from '../../features/monitor/events/past-events.ts';
-import { diagnose } from '../../core/admin/diagnosis/diagnosis.ts';
-import {
-  findingsOf,
-  summaryOf,
-  withImpact,
-  type Finding,
-} from '../../features/monitor/findings/findings.ts';
-import type { ClusterStatus } from '../../core/admin/status/cluster-status.ts';
-import type { Scene, WriterStatus } from './scene.ts';
+import { renderAll, type Audience } from '../../../core/base/advice/index.ts';
+import { archiveErrors } from '../../backup/admin/archive-health.ts';
+import { backupNotes } from '../../backup/admin/backup-overview.ts';
+import { decidedPerSecond, eventsBetween, NO_HISTORY, historyAfter } from './cluster-events.ts';
+import type { ClusterEvent } from './cluster-events.ts';
+import type { FullOverview } from '../findings/full-overview.ts';
+import { describeEvent } from './describe-events.ts';
+import type { PastEvents } from './past-events.ts';
+import { diagnose } from '../../../core/admin/diagnosis/diagnosis.ts';
+import { findingsOf, summaryOf, withImpact, type Finding } from '../findings/findings.ts';
+import type { ClusterSample } from './watch-cluster.ts';
 
 /** The page shows a note's advice on a line of its own. The time names its zone, because the browser may have another. */
 const NOTE_STYLE = {
@@ -36,7 +25,7 @@ const NOTE_STYLE = {
     time.toLocaleString('en-US', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' }),
 };
 
-export interface ScenesOptions {
+export interface StatusUpdatesOptions {
   /** The Unix time to which the samples' `atMs` is relative. */
   readonly startedAtEpochMs: number;
   /** Reads the events that the nodes have logged so far. */
@@ -44,26 +33,35 @@ export interface ScenesOptions {
   readonly audience?: Audience | undefined;
 }
 
-export interface Sample {
-  readonly status: ClusterStatus;
-  readonly overview: FullOverview;
-  /** Milliseconds since the command started. */
-  readonly atMs: number;
-}
-
 /** An event with its details and its description. */
 export type DescribedEvent = ClusterEvent & { readonly text: string };
 
-export interface DetailedScene extends Scene {
+export interface StatusUpdate {
+  /** Counts from 1 in each run of the command. */
+  readonly seq: number;
+  /** Unix time in milliseconds. */
+  readonly atMs: number;
+  readonly picture: FullOverview;
+  /** Whether the cluster accepts writes. `changing` means that an election is under way. */
+  readonly health: 'serving' | 'changing' | 'unavailable' | 'stopped';
+  /** A one-sentence summary of the cluster's state. */
+  readonly sentence: string;
+  readonly findings: readonly Finding[];
+  /** The notes of `status` about the backup and a recent flush. A command ends its line. */
+  readonly backupNotes?: readonly string[];
+  /** The causes of an archive's problem, as `status` prints them. */
+  readonly archiveErrors?: readonly string[];
+  /** The events since the previous update. */
   readonly events: readonly DescribedEvent[];
+  readonly writesPerSecond: number;
 }
 
 /** The write rate is averaged over at least this many samples, and over `RATE_MS`. */
 const RATE_SAMPLES = 4;
 const RATE_MS = 1_600;
 
-export class Scenes {
-  readonly #options: ScenesOptions;
+export class StatusUpdates {
+  readonly #options: StatusUpdatesOptions;
   #seq = 0;
   #before: FullOverview | undefined;
   #history = NO_HISTORY;
@@ -71,11 +69,11 @@ export class Scenes {
   /** The time of the last sample in which the cluster had a working leader. */
   #ledAtMs: number | undefined;
 
-  constructor(options: ScenesOptions) {
+  constructor(options: StatusUpdatesOptions) {
     this.#options = options;
   }
 
-  next({ status, overview, atMs }: Sample, writers: readonly WriterStatus[] = []): DetailedScene {
+  next({ status, overview, atMs }: ClusterSample): StatusUpdate {
     const before = this.#before;
     this.#before = overview;
     this.#seq += 1;
@@ -99,7 +97,6 @@ export class Scenes {
       archiveErrors: archiveErrors(status),
       events: events.map((event) => ({ ...event, text: describeEvent(event) })),
       writesPerSecond: this.#rateWith({ atMs, decidedIdx: overview.decidedIdx }),
-      writers,
     };
   }
 
@@ -131,7 +128,7 @@ export class Scenes {
   }
 }
 
-function healthOf(findings: readonly Finding[]): Scene['health'] {
+function healthOf(findings: readonly Finding[]): StatusUpdate['health'] {
   const [blocking] = withImpact(findings, 'outage', 'noWrites');
   if (blocking === undefined) return 'serving';
   if (blocking.id === 'stopped') return 'stopped';

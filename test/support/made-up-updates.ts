@@ -1,15 +1,15 @@
 /**
- * Scenes of synthetic clusters, built by the same code as real ones, so that the page's tests
+ * Updates of synthetic clusters, built by the same code as real ones, so that the page's tests
  * cannot drift from what nodes report.
  */
 
-import { Scenes } from '../../src/lab/dashboard/scenes.ts';
+import { StatusUpdates } from '../../src/features/monitor/events/status-updates.ts';
 import type {
   ActionRecord,
-  Scene,
+  DashboardUpdate,
   WriterOutcome,
   WriterStatus,
-} from '../../src/lab/dashboard/scene.ts';
+} from '../../src/lab/dashboard/api-types.ts';
 import { labPicture, labStatus, type Lab } from './lab-status.ts';
 
 /** A cluster state and how long it lasted. */
@@ -25,25 +25,28 @@ export interface Chapter {
 const END_MS = Date.UTC(2026, 11, 20, 16, 4, 30);
 const POLL_MS = 200;
 
-/** Five scenes per second, of which the last is at 16:04:30. */
-export function tell(chapters: readonly Chapter[]): readonly Scene[] {
+/** Five updates per second, of which the last is at 16:04:30. */
+export function tell(chapters: readonly Chapter[]): readonly DashboardUpdate[] {
   const looks = chapters.flatMap((chapter) => {
     const count = Math.max(Math.round((chapter.seconds * 1_000) / POLL_MS), 1);
     const [status, picture] = [labStatus(chapter.lab), labPicture(chapter.lab)];
     return Array.from({ length: count }, () => ({ ...chapter, status, picture }));
   });
   const startedAtEpochMs = END_MS - (looks.length - 1) * POLL_MS;
-  const scenes = new Scenes({ startedAtEpochMs, readPast: () => ({ nowEpochMs: 0, events: [] }) });
+  const updates = new StatusUpdates({
+    startedAtEpochMs,
+    readPast: () => ({ nowEpochMs: 0, events: [] }),
+  });
   return looks.map(({ status, picture, writesPerSecond = 0, writers = {} }, index) => {
     const made = Object.entries(writers).map(([node, text]) => writerOf(Number(node), text));
-    const scene = scenes.next({ status, overview: picture, atMs: index * POLL_MS }, made);
+    const update = updates.next({ status, overview: picture, atMs: index * POLL_MS });
     // A wave, because real rates are never flat.
     const wave = 1 + Math.sin(index / 9) * 0.12 + Math.sin(index / 23) * 0.08;
-    return { ...scene, writesPerSecond: writesPerSecond * wave };
+    return { ...update, writers: made, writesPerSecond: writesPerSecond * wave };
   });
 }
 
-export function sceneOf(lab: Lab, more: Omit<Chapter, 'lab' | 'seconds'> = {}): Scene {
+export function updateOf(lab: Lab, more: Omit<Chapter, 'lab' | 'seconds'> = {}): DashboardUpdate {
   return tell([{ lab, seconds: 0, ...more }])[0]!;
 }
 

@@ -1,18 +1,18 @@
 /** The types of the server's responses. The page imports no code from the server. */
 
-import type { Scene } from '../../dashboard/scene.ts';
+import type { DashboardUpdate } from '../../dashboard/api-types.ts';
 
 export type {
   ActionRecord,
   ErrorResponse,
-  Scene,
-  SceneEvent,
-  ScenesAnswer,
+  DashboardUpdate,
+  UpdateEvent,
+  UpdatesResponse,
   WriterOutcome,
   WriterStatus,
-} from '../../dashboard/scene.ts';
+} from '../../dashboard/api-types.ts';
 
-export type ClusterOverview = Scene['picture'];
+export type ClusterOverview = DashboardUpdate['picture'];
 export type NodeOverview = ClusterOverview['nodes'][number];
 export type NodeSymptom = NonNullable<NodeOverview['symptoms']>[number];
 export type NonMemberOverview = ClusterOverview['outsiders'][number];

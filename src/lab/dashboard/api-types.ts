@@ -6,35 +6,18 @@
  */
 
 import type { ClusterEvent } from '../../features/monitor/events/cluster-events.ts';
-import type { Finding } from '../../features/monitor/findings/findings.ts';
-import type { FullOverview } from '../../features/monitor/findings/full-overview.ts';
+import type { StatusUpdate } from '../../features/monitor/events/status-updates.ts';
 
-/** The result of one poll of the cluster. `omnikv top` and the page are both drawn from scenes. */
-export interface Scene {
-  /** Counts from 1 in each run of the dashboard. */
-  readonly seq: number;
-  /** Unix time in milliseconds. */
-  readonly atMs: number;
-  readonly picture: FullOverview;
-  /** Whether the cluster accepts writes. `changing` means that an election is under way. */
-  readonly health: 'serving' | 'changing' | 'unavailable' | 'stopped';
-  /** A one-sentence summary of the cluster's state. */
-  readonly sentence: string;
-  readonly findings: readonly Finding[];
-  /** The notes of `status` about the backup and a recent flush. A command ends its line. */
-  readonly backupNotes?: readonly string[];
-  /** The causes of an archive's problem, as `status` prints them. */
-  readonly archiveErrors?: readonly string[];
-  /** The events since the previous scene. */
-  readonly events: readonly SceneEvent[];
-  readonly writesPerSecond: number;
+/** The result of one poll of the cluster, as the page receives it. */
+export interface DashboardUpdate extends Omit<StatusUpdate, 'events'> {
+  readonly events: readonly UpdateEvent[];
   /**
    * The running writers. A writer is a test load that keeps incrementing a key through one node.
    */
   readonly writers: readonly WriterStatus[];
 }
 
-export interface SceneEvent {
+export interface UpdateEvent {
   readonly kind: ClusterEvent['kind'];
   readonly text: string;
 }
@@ -71,11 +54,11 @@ export interface RunResponse {
 }
 
 /**
- * `GET /api/scenes?run=R&after=N` waits for a scene newer than N, and returns all such scenes. If R
+ * `GET /api/scenes?run=R&after=N` waits for an update newer than N, and returns all such updates. If R
  * is not the current run, it returns the whole history.
  */
-export interface ScenesAnswer {
-  /** Identifies this run of the dashboard. Scene numbers restart in every run. */
+export interface UpdatesResponse {
+  /** Identifies this run of the dashboard. Update numbers restart in every run. */
   readonly run: string;
   /**
    * The cluster's directory, with the home directory abbreviated as `~`. If the cluster has no node
@@ -86,7 +69,8 @@ export interface ScenesAnswer {
   readonly isDemo: boolean;
   /** True with `--read-only`, where the server rejects all actions and writers. */
   readonly isReadOnly: boolean;
-  readonly scenes: readonly Scene[];
+  /** The updates, oldest first. */
+  readonly scenes: readonly DashboardUpdate[];
   /** The last 50 actions, oldest first. */
   readonly deeds: readonly ActionRecord[];
 }

@@ -1,29 +1,32 @@
-/** How polls of a cluster become the scenes that `top` and the dashboard show. */
+/** How polls of a cluster become the updates that `top` and the dashboard show. */
 
 import { describe, expect, it } from 'vitest';
-import { Scenes, type DetailedScene } from '../../../src/lab/dashboard/scenes.ts';
-import type { PastEvent } from '../../../src/features/monitor/events/past-events.ts';
-import { labPicture, labStatus, type Lab } from '../../support/lab-status.ts';
+import {
+  StatusUpdates,
+  type StatusUpdate,
+} from '../../../../src/features/monitor/events/status-updates.ts';
+import type { PastEvent } from '../../../../src/features/monitor/events/past-events.ts';
+import { labPicture, labStatus, type Lab } from '../../../support/lab-status.ts';
 
 const WHOLE: Lab = { nodes: 3, leader: 1 };
 
 /** One poll every half second. */
-function scenesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readonly DetailedScene[] {
-  const scenes = new Scenes({
+function updatesOf(labs: readonly Lab[], past: readonly PastEvent[] = []): readonly StatusUpdate[] {
+  const updates = new StatusUpdates({
     startedAtEpochMs: 90_000,
     readPast: () => ({ nowEpochMs: 91_000, events: past }),
   });
   return labs.map((lab, at) =>
-    scenes.next({ status: labStatus(lab), overview: labPicture(lab), atMs: at * 500 }),
+    updates.next({ status: labStatus(lab), overview: labPicture(lab), atMs: at * 500 }),
   );
 }
 
-const healthOf = (lab: Lab) => scenesOf([lab])[0]?.health;
-const texts = (scene: DetailedScene | undefined) => scene?.events.map(({ text }) => text);
+const healthOf = (lab: Lab) => updatesOf([lab])[0]?.health;
+const texts = (update: StatusUpdate | undefined) => update?.events.map(({ text }) => text);
 
-describe('a scene', () => {
+describe('an update', () => {
   it('has a sequence number, the time of day, and the diagnosis that status prints', () => {
-    const [first, second] = scenesOf([WHOLE, WHOLE]);
+    const [first, second] = updatesOf([WHOLE, WHOLE]);
     expect(first).toMatchObject({ seq: 1, atMs: 90_000, events: [], writesPerSecond: 0 });
     expect(second).toMatchObject({ seq: 2, atMs: 90_500 });
     expect(second?.sentence).toBe(
@@ -41,14 +44,14 @@ describe('a scene', () => {
     expect(healthOf({ nodes: 3, down: [1, 2, 3] })).toBe('stopped');
   });
 
-  it('lists the events since the previous scene, with their details', () => {
-    const [, second] = scenesOf([WHOLE, { ...WHOLE, cut: ['2-3'] }]);
+  it('lists the events since the previous update, with their details', () => {
+    const [, second] = updatesOf([WHOLE, { ...WHOLE, cut: ['2-3'] }]);
     expect(second?.events).toEqual([{ kind: 'linksCut', links: ['2-3'], text: 'link 2-3 cut' }]);
   });
 
   it('reports a clean restart as no trouble with links, and a later loss as one', () => {
     const lost = ['1-2', '1-3', '2-3'];
-    const scenes = scenesOf([
+    const updates = updatesOf([
       WHOLE,
       { ...WHOLE, silent: [3], lost: ['1-3', '2-3'] },
       { nodes: 3, down: [1, 2, 3] },
@@ -58,9 +61,9 @@ describe('a scene', () => {
       { nodes: 3, leader: 2, n: 5, lost: ['1-3'] },
       { nodes: 3, leader: 2, n: 5 },
     ]).map(texts);
-    expect(scenes.slice(0, -2).join()).not.toMatch(/link|reaches/);
-    expect(scenes.at(-3)).toContain('node 2 leads in ballot 5 after node 1, which was restarted');
-    expect(scenes.slice(-2)).toEqual([
+    expect(updates.slice(0, -2).join()).not.toMatch(/link|reaches/);
+    expect(updates.at(-3)).toContain('node 2 leads in ballot 5 after node 1, which was restarted');
+    expect(updates.slice(-2)).toEqual([
       ['link 1-3 lost its connection'],
       ['link 1-3 connected again'],
     ]);
@@ -71,7 +74,7 @@ describe('a scene', () => {
       ...WHOLE,
       decided: { 1: idx, 2: idx, 3: idx },
     }));
-    const rates = scenesOf(decided).map(({ writesPerSecond }) => writesPerSecond);
+    const rates = updatesOf(decided).map(({ writesPerSecond }) => writesPerSecond);
     expect(rates.map(Math.round)).toEqual([0, 200, 400, 600, 533, 333, 0]);
   });
 
@@ -81,9 +84,9 @@ describe('a scene', () => {
       { ...WHOLE, leader: undefined, down: [1] },
       { nodes: 3, leader: 2, n: 5, down: [1] },
     ];
-    expect(texts(scenesOf(labs)[2])).toContain('writes work again, after 1.0 s at most');
+    expect(texts(updatesOf(labs)[2])).toContain('writes work again, after 1.0 s at most');
     const leads = { kind: 'leads', pid: 2, n: 5, before: 1, wasPaused: false } as const;
     const past = [{ ...leads, gapMs: 13, atEpochMs: 90_900 }];
-    expect(texts(scenesOf(labs, past)[2])).toContain('writes were unavailable for 13 ms');
+    expect(texts(updatesOf(labs, past)[2])).toContain('writes were unavailable for 13 ms');
   });
 });
