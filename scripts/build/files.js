@@ -1,6 +1,6 @@
 /** File helpers for the build. Every path is relative to the repository's root. */
 
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
 export const inRoot = (...paths) => resolve(import.meta.dirname, '../..', ...paths);
@@ -17,4 +17,10 @@ export function sourcesIn(folder) {
 export function writeOutput(path, text) {
   mkdirSync(dirname(inRoot(path)), { recursive: true });
   writeFileSync(inRoot(path), text);
+}
+
+export function removeOutputs() {
+  for (const path of ['oclif.manifest.json', 'dist']) {
+    rmSync(inRoot(path), { recursive: true, force: true });
+  }
 }

@@ -5,12 +5,11 @@
  */
 
 import { Plugin } from '@oclif/core/config';
-import { rmSync } from 'node:fs';
 
 import { writeBundles } from './bundles.js';
 import { writeDeclarations } from './declarations.js';
 import { writeExample } from './example.js';
-import { inRoot, writeOutput } from './files.js';
+import { inRoot, removeOutputs, writeOutput } from './files.js';
 import { writeLicences } from './licences.js';
 import { writePlayground } from './playground.js';
 
@@ -27,9 +26,7 @@ async function writeManifest() {
   writeOutput('oclif.manifest.json', `${JSON.stringify(plugin.manifest)}\n`);
 }
 
-for (const path of ['oclif.manifest.json', 'dist']) {
-  rmSync(inRoot(path), { recursive: true, force: true });
-}
+removeOutputs();
 const [moduleIds] = await Promise.all([
   writeBundles(),
   writeDeclarations(),
