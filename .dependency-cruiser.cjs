@@ -33,6 +33,16 @@ const FOLDERS = {
   commands:            [...FEATURE, 'features', 'lab'],
 };
 
+/**
+ * The files directly in src/features/ are the lists of the features, and those directly in src/ are
+ * the entry points. The table lets only the lab and the commands import a list, and the
+ * command line may import these.
+ */
+const LISTS_OF_CLI = '^src/features/(cluster|client)[.]ts$';
+const LIST = '^src/features/[^/]+$';
+const COMMANDS_LIST = '^src/features/commands[.]ts$';
+const ENTRY_POINT = '^src/[^/]+$';
+
 /** These modules compute the same on every node and in the simulator, so they import no I/O. */
 const PURE = [
   'core/log/(omnipaxos|wire)',
@@ -65,13 +75,25 @@ module.exports = {
       forbid(
         `${folder.replace('/', '-')}-may-not-import`,
         { path: inFolder(folder) },
-        { path: '^src/', pathNot: [folder, ...usable].map(inFolder) },
+        {
+          path: '^src/',
+          pathNot: [
+            ...[folder, ...usable].map(inFolder),
+            ...(folder === 'cli' ? [LISTS_OF_CLI] : []),
+          ],
+        },
       ),
     ),
     forbid(
+      'list-may-not-import',
+      { path: LIST },
+      { path: '^src/', pathNot: '^src/(core|cli|features/[^/]+)/' },
+    ),
+    forbid('entry-point-may-not-import', { path: ENTRY_POINT }, { path: '^src/(lab|commands)/' }),
+    forbid(
       'only-commands-import-the-cli',
-      { path: '^src/(features|lab)/[^/]+/', pathNot: '/cli/' },
-      { path: '^src/.*cli/' },
+      { path: '^src/', pathNot: ['/cli/', '^src/commands/', COMMANDS_LIST] },
+      { path: ['^src/.*cli/', COMMANDS_LIST] },
     ),
     forbid(
       'pure-module-imports-io',

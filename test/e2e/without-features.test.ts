@@ -25,7 +25,12 @@ import { PATIENT } from '../support/patient-timeout.ts';
 
 const REPOSITORY = resolve(import.meta.dirname, '../..');
 const COPIED = ['bin', 'scripts/build', 'src', 'templates', 'package.json', 'tsconfig.json'];
-const LISTS = { node: 'NODE_FEATURES', cluster: 'CLUSTER_FEATURES', commands: 'COMMAND_FEATURES' };
+const LISTS = {
+  client: 'CLIENT_FEATURES',
+  node: 'NODE_FEATURES',
+  cluster: 'CLUSTER_FEATURES',
+  commands: 'COMMAND_FEATURES',
+};
 /** Matches an import from the lab or from a feature's folder, but not from a list. */
 const IMPORTS_WHAT_IS_GONE = /'(?:\.\.\/)+(?:lab|features\/\w+)\//;
 
