@@ -1,5 +1,10 @@
-import { nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
-import { companionsOf, describeCompanions, ProcessCommand } from '../cli/base/process-command.ts';
+import { ClusterCommand, nodesArgument, type DirectoryFlags } from '../cli/base/cluster-command.ts';
+import {
+  companionsOf,
+  describeCompanions,
+  chooseProcesses,
+  namedProcesses,
+} from '../cli/extension/companions.ts';
 import { readNodeConfig } from '../cli/base/node-config-file.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { hasSetting, settingLines, sharedSettings } from '../cli/views/render-config.ts';
@@ -19,7 +24,9 @@ interface NodeFile {
   readonly settings: readonly Setting[];
 }
 
-export default class Config extends ProcessCommand {
+const COMPANIONS = companionsOf(COMMAND_FEATURES);
+
+export default class Config extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = 'Show and check the configuration of nodes and the gateway.';
   static override description =
@@ -30,17 +37,20 @@ export default class Config extends ProcessCommand {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (all)',
-      others: describeCompanions(COMMAND_FEATURES),
+      others: describeCompanions(COMPANIONS),
     }),
   };
 
-  protected readonly companions = companionsOf(COMMAND_FEATURES);
-
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Config);
-    const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
+    const context = this.contextOf(flags);
+    const choice = chooseProcesses(
+      COMPANIONS,
+      context,
+      namedProcesses(COMPANIONS, context, args.nodes),
+    );
     const reports = choice.hasNodes ? await this.#validate(flags, choice.selectors) : [];
-    const cluster = this.findDirectory(flags);
+    const cluster = context.findDirectory();
     const nodes = await this.#showNodes(cluster, reports);
     const files = reports.map((report) => ({ pid: report.pid, ...fileToJson(report) }));
     const hasGateway = choice.of('redis') !== 'no' && isGatewayConfigured(cluster);

@@ -1,4 +1,4 @@
-import { featureFlags } from '../cli/base/command-feature.ts';
+import { featureFlags } from '../cli/extension/command-feature.ts';
 import { writeAnswer } from '../cli/operations/operation-outcome.ts';
 import type { StoreFlags } from '../cli/operations/store-command.ts';
 import type { VersionedValue } from '../core/client/index.ts';

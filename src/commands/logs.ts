@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { boolean } from '@oclif/core/flags';
-import { nodesArgument } from '../cli/base/cluster-command.ts';
-import { companionsOf, describeCompanions, ProcessCommand } from '../cli/base/process-command.ts';
+import { ClusterCommand, nodesArgument } from '../cli/base/cluster-command.ts';
+import { companionsOf, describeCompanions, chooseProcesses } from '../cli/extension/companions.ts';
 import { indexFlag } from '../cli/base/flags.ts';
 import { ProcessLog } from '../cli/views/process-log.ts';
 import {
@@ -19,7 +19,9 @@ const FOLLOW_MS = 200;
 /** Indents a continuation line past the timestamp. */
 const CONTINUED = ' '.repeat(13);
 
-export default class Logs extends ProcessCommand {
+const COMPANIONS = companionsOf(COMMAND_FEATURES);
+
+export default class Logs extends ClusterCommand {
   static override readonly effect = 'reads';
   static override summary = "Show the end of the nodes' logs.";
   static override description = 'Lines of several nodes are put in order of their time (UTC).';
@@ -31,15 +33,13 @@ export default class Logs extends ProcessCommand {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (all)',
-      others: describeCompanions(COMMAND_FEATURES),
+      others: describeCompanions(COMPANIONS),
     }),
   };
   static override flags = {
     follow: boolean({ char: 'f', description: 'show new lines until Ctrl-C' }),
     lines: indexFlag({ char: 'n', description: 'how many lines of each node (50)' }),
   };
-
-  protected readonly companions = companionsOf(COMMAND_FEATURES);
 
   /** Ctrl-C is the normal way to stop -f, so the exit status is 0. */
   protected override interrupt(): void {
@@ -49,7 +49,8 @@ export default class Logs extends ProcessCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Logs);
-    const { selectors, hasNodes, of: choiceOf } = this.chooseProcesses(args.nodes, flags);
+    const context = this.contextOf(flags);
+    const { selectors, hasNodes, of: choiceOf } = chooseProcesses(COMPANIONS, context, args.nodes);
     const logs: ProcessLog[] = [];
     if (hasNodes) {
       const cluster = this.findCluster(flags);
@@ -58,11 +59,11 @@ export default class Logs extends ProcessCommand {
       }
     }
     if (choiceOf('redis') !== 'no') {
-      const { layout } = this.findDirectory(flags);
+      const { layout } = context.findDirectory();
       logs.push(new ProcessLog('redis', layout.redisLogFile));
     }
     if (choiceOf('backup') !== 'no') {
-      const { layout } = this.findDirectory(flags);
+      const { layout } = context.findDirectory();
       logs.push(new ProcessLog('backup', layout.backupLogFile));
     }
     const lineCount = flags.lines ?? DEFAULT_LINE_COUNT;

@@ -1,11 +1,13 @@
-import { describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
+import { ClusterCommand, describeWork, nodesArgument } from '../cli/base/cluster-command.ts';
 import { startTimeoutFlag } from '../cli/base/flags.ts';
-import { companionsOf, ProcessCommand, together } from '../cli/base/process-command.ts';
+import { companionsOf, together } from '../cli/extension/companions.ts';
 import { noteNoneDown, notePaused, renderRecover } from '../cli/views/render-report.ts';
 import { awaitOrphans, recoverNodes } from '../core/cluster/index.ts';
 import { COMMAND_FEATURES } from '../features/commands.ts';
 
-export default class Recover extends ProcessCommand {
+const COMPANIONS = companionsOf(COMMAND_FEATURES);
+
+export default class Recover extends ClusterCommand {
   static override summary = 'Start nodes that are down, and wait until they catch up.';
   static override description =
     'Reports how many entries a node read from its disk and from its peers. Without a quorum it exits once the ' +
@@ -16,10 +18,9 @@ export default class Recover extends ProcessCommand {
   };
   static override flags = { timeout: startTimeoutFlag() };
 
-  protected readonly companions = companionsOf(COMMAND_FEATURES);
-
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Recover);
+    const context = { ...this.contextOf(flags), timeoutMs: flags.timeout };
     const cluster = this.findCluster(flags);
     await awaitOrphans(cluster);
     const selectors = args.nodes ?? [];
@@ -34,9 +35,8 @@ export default class Recover extends ProcessCommand {
       notePaused(this.output, paused);
     }
     const started = [];
-    for (const { recover } of this.companions)
-      if (recover)
-        started.push(await recover(this.contextOf(flags), cluster, report.leader !== undefined));
+    for (const { recover } of COMPANIONS)
+      if (recover) started.push(await recover(context, cluster, report.leader !== undefined));
     const { render, failure } = together(started);
     renderRecover(this.output, report, render, failure);
   }

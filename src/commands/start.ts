@@ -1,6 +1,7 @@
 import { boolean } from '@oclif/core/flags';
 import type { InferredFlags } from '@oclif/core/interfaces';
 import {
+  ClusterCommand,
   describeWork,
   namedDirectory,
   nodesArgument,
@@ -12,14 +13,15 @@ import {
   type ForegroundCompanion,
   type ReportStop,
   type StartSteps,
-} from '../cli/base/command-feature.ts';
+} from '../cli/extension/command-feature.ts';
 import { startTimeoutFlag } from '../cli/base/flags.ts';
 import {
   companionsOf,
   describeCompanions,
-  ProcessCommand,
+  chooseProcesses,
+  namedProcesses,
   together,
-} from '../cli/base/process-command.ts';
+} from '../cli/extension/companions.ts';
 import { warnOfCluster } from '../cli/base/publish-guard.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
 import { noteNoneDown, renderStart } from '../cli/views/render-report.ts';
@@ -40,7 +42,9 @@ import { COMMAND_FEATURES } from '../features/commands.ts';
 
 type Flags = InferredFlags<typeof Start.flags> & DirectoryFlags;
 
-export default class Start extends ProcessCommand {
+const COMPANIONS = companionsOf(COMMAND_FEATURES);
+
+export default class Start extends ClusterCommand {
   static override summary = 'Start the nodes that are down; wait until a leader serves.';
   static override description =
     'In an empty working directory it first creates a cluster of three nodes, unless --dir, ' +
@@ -57,7 +61,7 @@ export default class Start extends ProcessCommand {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (down)',
-      others: describeCompanions(COMMAND_FEATURES),
+      others: describeCompanions(COMPANIONS),
     }),
   };
   static override flags = {
@@ -66,8 +70,6 @@ export default class Start extends ProcessCommand {
     ...featureFlags(COMMAND_FEATURES, 'start'),
     timeout: startTimeoutFlag(),
   };
-
-  protected readonly companions = companionsOf(COMMAND_FEATURES);
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Start);
@@ -110,13 +112,18 @@ export default class Start extends ProcessCommand {
   async #plan(nodes: readonly string[] | undefined, flags: Flags) {
     const place = placeAt(namedDirectory(flags), CLUSTER_FEATURES);
     for (const feature of COMMAND_FEATURES) await feature.beforeStart?.(place);
-    const context = { ...this.contextOf(flags), waits: flags.wait, isForeground: flags.foreground };
+    const context = {
+      ...this.contextOf(flags),
+      timeoutMs: flags.timeout,
+      waits: flags.wait,
+      isForeground: flags.foreground,
+    };
     const steps: (StartSteps & { readonly word: string | undefined })[] = [];
     for (const { start, companion } of COMMAND_FEATURES)
       steps.push({ ...(await start?.begin(flags, context)), word: companion?.word });
     const turnedOn = steps.flatMap(({ turnsOn }) => turnsOn ?? []);
-    const named = flags.foreground ? nodes : this.namedProcesses(nodes, flags, turnedOn);
-    const choice = this.chooseProcesses(named, flags, turnedOn);
+    const named = flags.foreground ? nodes : namedProcesses(COMPANIONS, context, nodes, turnedOn);
+    const choice = chooseProcesses(COMPANIONS, context, named, turnedOn);
     const companions: CompanionStart[] = [];
     for (const { plan, word } of steps) if (plan) companions.push(await plan(choice.of(word)));
     return { steps, choice, companions };

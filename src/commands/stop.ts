@@ -1,24 +1,31 @@
 /** omnikv stop: shuts nodes down gracefully. Stopping a node that is down is not an error. */
 
 import { boolean } from '@oclif/core/flags';
-import { nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
-import type { ReportStop, StoppedNodes } from '../cli/base/command-feature.ts';
+import { ClusterCommand, nameNodes, nodesArgument } from '../cli/base/cluster-command.ts';
+import type { ReportStop, StoppedNodes } from '../cli/extension/command-feature.ts';
 import { byDefault, durationFlag } from '../cli/base/flags.ts';
-import { companionsOf, describeCompanions, ProcessCommand } from '../cli/base/process-command.ts';
+import {
+  companionsOf,
+  describeCompanions,
+  chooseProcesses,
+  namedProcesses,
+} from '../cli/extension/companions.ts';
 import { renderStop } from '../cli/views/render-report.ts';
 import { requireSavedData, stopNodes } from '../core/cluster/index.ts';
 import { allPids, describeFailures, findDeadNodes } from '../core/admin/index.ts';
 import { SHUTDOWN_GRACE_MS } from '../core/base/limits.ts';
 import { COMMAND_FEATURES } from '../features/commands.ts';
 
-export default class Stop extends ProcessCommand {
+const COMPANIONS = companionsOf(COMMAND_FEATURES);
+
+export default class Stop extends ClusterCommand {
   static override summary = 'Stop nodes, all of them unless some are named.';
   static override examples = ['<%= config.bin %> stop', '<%= config.bin %> stop 2,3'];
   static override args = {
     nodes: nodesArgument({
       isRequired: false,
       meaning: 'which nodes (all)',
-      others: describeCompanions(COMMAND_FEATURES),
+      others: describeCompanions(COMPANIONS),
     }),
   };
   static override flags = {
@@ -29,15 +36,18 @@ export default class Stop extends ProcessCommand {
     }),
   };
 
-  protected readonly companions = companionsOf(COMMAND_FEATURES);
-
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Stop);
-    const choice = this.chooseProcesses(this.namedProcesses(args.nodes, flags), flags);
+    const context = { ...this.contextOf(flags), timeoutMs: flags.timeout };
+    const choice = chooseProcesses(
+      COMPANIONS,
+      context,
+      namedProcesses(COMPANIONS, context, args.nodes),
+    );
     const stopCompanions = async (stopsAllNodes = false) => {
       const reports: ReportStop[] = [];
-      for (const { word, stop } of this.companions)
-        reports.push(await stop(this.contextOf(flags), choice.of(word), stopsAllNodes));
+      for (const { word, stop } of COMPANIONS)
+        reports.push(await stop(context, choice.of(word), stopsAllNodes));
       return async (nodes?: StoppedNodes) => {
         const json = {};
         for (const report of reports) Object.assign(json, await report(nodes));

@@ -31,7 +31,7 @@ import type {
   ReportStop,
   Started,
   StoppedNodes,
-} from '../../../cli/base/command-feature.ts';
+} from '../../../cli/extension/command-feature.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { runStep } from '../../../cli/terminal/progress.ts';
 import { checkStoppedArchive, type StoppedArchive } from './stopped-archive.ts';

@@ -1,12 +1,14 @@
 /** What the backup adds to the core's commands: `--backup`, `--ignore-successor`, and the word `backup` in NODES. */
 
-import { withFlags, type CommandFeature } from '../../../cli/base/command-feature.ts';
+import { withFlags, type CommandFeature } from '../../../cli/extension/command-feature.ts';
 import { backupFlags, ignoreSuccessorFlag } from './backup-flags.ts';
 
 const archiver = () => import('./archiver.ts');
 
 export const backupCommandFeature: CommandFeature = {
-  init: withFlags(backupFlags(), async (flags, context) => (await import('./init-steps.ts')).initSteps(flags, context)),
+  init: withFlags(backupFlags(), async (flags, context) =>
+    (await import('./init-steps.ts')).initSteps(flags, context),
+  ),
   beforeStart: async (place) => (await import('../rescue/rescue-hold.ts')).completeRescue(place),
   start: withFlags(
     { ...backupFlags(), 'ignore-successor': ignoreSuccessorFlag() },
@@ -19,7 +21,9 @@ export const backupCommandFeature: CommandFeature = {
     mayNameHost: true,
     async stop({ output, findDirectory, timeoutMs }, given, stopsAllNodes) {
       const choice = stopsAllNodes && given === 'no' ? 'implied' : given;
-      return await (await archiver()).stopChosenArchiver(output, findDirectory(), choice, timeoutMs);
+      return await (
+        await archiver()
+      ).stopChosenArchiver(output, findDirectory(), choice, timeoutMs);
     },
     async restart({ output, findDirectory, timeoutMs }, { choice, hasLeader }) {
       if (choice === 'no') return { render: () => ({}) };

@@ -1,6 +1,6 @@
 /** The part that the backup has in `init`. */
 
-import type { InitContext, InitSteps } from '../../../cli/base/command-feature.ts';
+import type { InitContext, InitSteps } from '../../../cli/extension/command-feature.ts';
 import type { JsonObject } from '../../../cli/terminal/output.ts';
 import { advice, again, omnikv } from '../../../core/base/advice/index.ts';
 import { findCluster } from '../../../core/cluster/index.ts';
@@ -38,7 +38,10 @@ export function initSteps(flags: BackupFlags, { output }: InitContext): InitStep
       async complete({ features }, { directory }) {
         // This throws in a guest directory, where no command would start the archiver.
         const isRunning = await findArchiver(findCluster({ features, directory }));
-        return { json: addBackup(), next: isRunning ? omnikv`restart backup` : omnikv`start backup` };
+        return {
+          json: addBackup(),
+          next: isRunning ? omnikv`restart backup` : omnikv`start backup`,
+        };
       },
     },
   };

@@ -6,7 +6,7 @@ import type {
   CompanionStart,
   StartContext,
   StartSteps,
-} from '../../../cli/base/command-feature.ts';
+} from '../../../cli/extension/command-feature.ts';
 import { usageError } from '../../../cli/base/to-omnikv-error.ts';
 import { reasonOf } from '../../../core/base/errors.ts';
 import type { Cluster } from '../../../core/cluster/index.ts';

@@ -1,6 +1,6 @@
 /** What the hosts add to the core's commands: `init --listen`, and a second join during `start`. */
 
-import { withFlags, type CommandFeature } from '../../../cli/base/command-feature.ts';
+import { withFlags, type CommandFeature } from '../../../cli/extension/command-feature.ts';
 import { networkFlags } from './network-flags.ts';
 
 export const hostsCommandFeature: CommandFeature = {

@@ -1,9 +1,13 @@
 /** Reads `--listen` and `--advertise`, and tells the user of `init` where other hosts reach the nodes. */
 
-import type { InitSteps } from '../../../cli/base/command-feature.ts';
+import type { InitSteps } from '../../../cli/extension/command-feature.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 import { formatEndpoint } from '../../../core/base/endpoint.ts';
-import { parseNetwork, withPortOffset, type NetworkConfig } from '../../../core/config/network-config.ts';
+import {
+  parseNetwork,
+  withPortOffset,
+  type NetworkConfig,
+} from '../../../core/config/network-config.ts';
 import { loopbackWarning } from '../cluster/loopback-name.ts';
 
 type NetworkFlags = Readonly<Record<'listen' | 'advertise', string | undefined>>;

@@ -26,7 +26,7 @@ import {
   walkKeys,
   type MeasuredKey,
 } from '../../queues/survey/index.ts';
-import type { GetContext } from '../../../cli/base/command-feature.ts';
+import type { GetContext } from '../../../cli/extension/command-feature.ts';
 import type { GetRequest, ScanRequest } from '../../../cli/syntax/verb.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import { renderTable, type JsonObject, type Output } from '../../../cli/terminal/output.ts';

@@ -2,7 +2,7 @@
 
 import { boolean, string } from '@oclif/core/flags';
 
-import { withFlags, type CommandFeature } from '../../../cli/base/command-feature.ts';
+import { withFlags, type CommandFeature } from '../../../cli/extension/command-feature.ts';
 import { databaseFlag } from '../../../cli/base/flags.ts';
 import { advice, launch, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
@@ -39,7 +39,8 @@ export const redisCommandFeature: CommandFeature = {
   ),
   get: withFlags(
     { db: databaseFlag('read a key of any type in this database', ['node']) },
-    async ({ db }, context) => db === undefined ? undefined : (await import('./database-reads.ts')).getKey(db, context),
+    async ({ db }, context) =>
+      db === undefined ? undefined : (await import('./database-reads.ts')).getKey(db, context),
   ),
   companion: {
     word: 'redis',
@@ -48,6 +49,7 @@ export const redisCommandFeature: CommandFeature = {
     runsInGuest: true,
     stop: async (context, choice) => (await gateway()).stopChosenGateway(context, choice),
     restart: async (context, restart) => (await gateway()).restartChosenGateway(context, restart),
-    checkRestart: async (cluster) => (await import('../cluster/gateway-process.ts')).requireValidGateway(cluster),
+    checkRestart: async (cluster) =>
+      (await import('../cluster/gateway-process.ts')).requireValidGateway(cluster),
   },
 };

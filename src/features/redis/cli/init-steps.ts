@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 
-import type { InitContext, InitSteps } from '../../../cli/base/command-feature.ts';
+import type { InitContext, InitSteps } from '../../../cli/extension/command-feature.ts';
 import { advice, omnikv, startNodes } from '../../../core/base/advice/index.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
 import { WITH_GATEWAY } from '../cluster/feature.ts';

@@ -26,7 +26,7 @@ import type {
   ReportStop,
   Restart,
   Started,
-} from '../../../cli/base/command-feature.ts';
+} from '../../../cli/extension/command-feature.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { wrapText } from '../../../cli/terminal/wrap-text.ts';

@@ -1,6 +1,11 @@
 /** The part that the Redis gateway has in `start`. */
 
-import type { Choice, CompanionStart, StartContext, StartSteps } from '../../../cli/base/command-feature.ts';
+import type {
+  Choice,
+  CompanionStart,
+  StartContext,
+  StartSteps,
+} from '../../../cli/extension/command-feature.ts';
 import { usageError } from '../../../cli/base/to-omnikv-error.ts';
 import { nodesThatAre } from '../../../core/admin/index.ts';
 import { errorIdOf, EXIT, reasonOf, type OmnikvError } from '../../../core/base/errors.ts';
@@ -11,7 +16,10 @@ import type { WantedPort } from '../cluster/port-setup.ts';
 import { preparePort, requireNoUsers, storesNoPassword, wantedPortOf } from './gateway-port.ts';
 import { renderGatewayStart, startChosenGateway } from './redis-gateway.ts';
 
-export function startSteps(flags: { readonly redis: string | undefined }, context: StartContext): StartSteps {
+export function startSteps(
+  flags: { readonly redis: string | undefined },
+  context: StartContext,
+): StartSteps {
   if (flags.redis === undefined) return { plan: (choice) => planStart(context, choice) };
   const wanted = wantedPortOf(flags);
   return {
@@ -25,14 +33,17 @@ function planStart(context: StartContext, choice: Choice, wanted?: WantedPort): 
   const { output, timeoutMs, waits, isForeground } = context;
   const start = async () => {
     const directory = context.findDirectory();
-    const isOpen = wanted ? wanted.noPassword === true : choice !== 'no' && storesNoPassword(directory);
+    const isOpen = wanted
+      ? wanted.noPassword === true
+      : choice !== 'no' && storesNoPassword(directory);
     if (isOpen && waits && !isForeground) await requireNoUsers(context.reachCluster());
     const howToConnect = wanted && (await preparePort(directory, wanted));
     const started = await startChosenGateway(directory, choice, { timeoutMs, isForeground });
     return started && { ...started, howToConnect };
   };
   return {
-    foregroundError: choice === 'named' ? usageError('redis', 'for the foreground, use omnikv redis') : undefined,
+    foregroundError:
+      choice === 'named' ? usageError('redis', 'for the foreground, use omnikv redis') : undefined,
     withoutNodes: async () => renderGatewayStart(output, await start()),
     async afterNodes() {
       const started = await start().catch((error: unknown) => {

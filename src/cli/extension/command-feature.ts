@@ -132,14 +132,17 @@ export interface Companion {
 /** Whether NODES names a companion. `implied` means that the argument is absent or `all`. */
 export type Choice = 'named' | 'implied' | 'no';
 
-export interface ProcessContext {
+export interface DirectoryContext {
   readonly output: Output;
-  readonly timeoutMs: number;
   readonly reachCluster: () => ReachedCluster;
   /** Throws unless a node is on this host. */
   readonly findCluster: () => LocalCluster;
   /** Like `findCluster`, but also accepts a guest directory. */
   readonly findDirectory: () => Cluster;
+}
+
+export interface ProcessContext extends DirectoryContext {
+  readonly timeoutMs: number;
 }
 
 export interface Restart {
