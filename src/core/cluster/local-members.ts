@@ -26,7 +26,7 @@ import type { Cluster } from './directory/cluster-handle.ts';
 import { moveAside } from './directory/move-aside.ts';
 import { isVacant, planDisks, reserveDisks, takeDisk } from './directory/node-disks.ts';
 import { listOwn, nodeNames, requireNames } from './directory/own-files.ts';
-import { portTakerOf } from './directory/port-taker.ts';
+import { portTakerOf } from './directory/node-ports.ts';
 import { forgetNode, inspectNode } from './processes/node-process.ts';
 import { standingOf } from '../admin/nodes/current-members.ts';
 import type { NodeProvisioner } from '../admin/members/change-members.ts';

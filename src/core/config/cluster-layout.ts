@@ -3,8 +3,8 @@
  *
  * This class never creates, changes or removes a file. If the sockets cannot be stored in `run/`
  * (N2), `run/sockets` names a directory with a short path for them, which
- * `cluster/directory/socket-directory.ts` creates. A new path also needs a row in the table of
- * `cluster/directory/own-files.ts`, which decides what a command may change.
+ * `cluster/directory/socket-directory.ts` creates. A new path also needs a rule in
+ * `cluster/directory/own-files.ts` or in its feature's `files`, which decide what a command may change.
  *
  * An application often shares the directory, and nodemon restarts it whenever a `.json` file changes.
  * A file that a running process keeps rewriting must therefore have another extension.

@@ -1,5 +1,6 @@
 /** Runs a user's machine in simulated clusters, one for each seed. */
 
+import { inspect } from 'node:util';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { nameOf } from '../../core/client/kv/call-check.ts';
@@ -15,10 +16,18 @@ import {
   type Machine,
 } from '../../features/machine/state/machine.ts';
 import { Prng, simulate as simulateSeed, type SimulationReport } from '../simulator/index.ts';
-import { ReleaseCheck } from '../simulator/invariants/release-check.ts';
+import { ReleaseCheck, type MachineFault } from '../simulator/invariants/release-check.ts';
 import { AmbientSources } from './ambient-sources.ts';
-import { errorOfFault } from './describe-fault.ts';
 import { SimulationError } from './simulation-error.ts';
+import { decodeData } from '../../features/machine/state/data-codec.ts';
+
+const MAX_SHOWN_LENGTH = 400;
+
+const HEADLINES: Readonly<Record<MachineFault['kind'], string>> = {
+  unusable: 'a node cannot use its state',
+  rejected: 'omnikv rejected a command',
+  checkFailed: 'check failed',
+};
 
 /** Random choices that depend only on the seed. */
 export interface SeededRandom {
@@ -205,4 +214,27 @@ function checkOptions(options: object | undefined): void {
     if (value === undefined || (Number.isSafeInteger(value) && (value as number) >= 1)) continue;
     throw wrongCall(`${name} is an integer from 1, not ${nameOf(value)}`);
   }
+}
+
+/** Builds the error for a fault that the simulator has found in a user's machine. */
+function errorOfFault(seed: number, fault: MachineFault, releaseCount: number): SimulationError {
+  const { kind, reason, cause, state } = fault;
+  const isInitial = fault.command === undefined;
+  const command = isInitial ? undefined : decodeData(fault.command);
+  const hasState = kind === 'checkFailed';
+  const message = [
+    `${HEADLINES[kind]} ${isInitial ? 'in the initial state' : `at log index ${fault.index}`}: ${reason}`,
+    ...(releaseCount > 1 ? [`on a node with release ${fault.release + 1} of ${releaseCount}`] : []),
+    ...(isInitial ? [] : [`command: ${show(command)}`]),
+    ...(hasState ? [`state: ${show(state)}`] : []),
+  ].join('\n  ');
+  const code = hasState ? 'OMNIKV_INVARIANT_VIOLATED' : 'OMNIKV_INVALID_MACHINE';
+  const index = isInitial ? undefined : fault.index;
+  const states = hasState ? [state] : [];
+  return new SimulationError(code, message, { seed, index, command, states, cause });
+}
+
+function show(value: unknown): string {
+  const text = inspect(value, { depth: 6, breakLength: Infinity, compact: true });
+  return text.length > MAX_SHOWN_LENGTH ? `${text.slice(0, MAX_SHOWN_LENGTH)}...` : text;
 }

@@ -28,8 +28,7 @@ export function untilChanged<Content>(
   const status = cluster.fileSystem.status(path);
   if (status?.changedAt === undefined) return make();
   const fileVersion = `${status.identity} ${status.sizeBytes} ${status.changedAt}`;
-  const files = caches.get(cluster) ?? new Map<string, CacheEntry>();
-  caches.set(cluster, files);
+  const files = caches.getOrInsertComputed(cluster, () => new Map());
   const kept = files.get(path);
   if (kept?.fileVersion === fileVersion) return kept.content as Content;
   const content = make();

@@ -80,12 +80,7 @@ export class FileInspector {
 
   /** Follows links. Undefined unless the name is that of a regular file. */
   head(name: string): string | undefined {
-    if (!this.#heads.has(name))
-      this.#heads.set(
-        name,
-        attempt(() => readHead(this.pathOf(name))),
-      );
-    return this.#heads.get(name);
+    return this.#heads.getOrInsertComputed(name, () => attempt(() => readHead(this.pathOf(name))));
   }
 
   matches(name: string, pattern: RegExp): boolean {

@@ -1,11 +1,13 @@
 /** The TCP ports in the files of a directory's nodes, and the conflicts between them. */
 
+import { existsSync } from 'node:fs';
+
 import { advice, omnikv } from '../../base/advice/index.ts';
 import { formatEndpoint, isWildcard, tcpEndpoint, type TcpEndpoint } from '../../base/endpoint.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { nodeConfigOf } from './file-cache.ts';
 import type { Cluster, Place } from './cluster-handle.ts';
-import { portTakerOf } from './port-taker.ts';
+import { readIfThere } from './cluster-files.ts';
 
 export interface NodePort {
   readonly pid: number;
@@ -76,4 +78,17 @@ function overlap(a: TcpEndpoint, b: TcpEndpoint): boolean {
 /** `::` means every interface of both IP versions, and `0.0.0.0` only those of IPv4. */
 function covers(wide: TcpEndpoint, other: TcpEndpoint): boolean {
   return isWildcard(wide) && (wide.host === '::' || !other.host.includes(':'));
+}
+
+/** Returns the node that an unfinished `member replace` has created to take over the ports of `old`. */
+export function portTakerOf(
+  { fileSystem, layout, pids }: Cluster,
+  old: number,
+): number | undefined {
+  const parse = (bytes: Uint8Array): number => Number(new TextDecoder().decode(bytes));
+  return pids.findLast((pid) => {
+    const path = layout.replacesFile(pid);
+    // Unlike a read, this check does not throw for the broken disk of a node that is to be replaced.
+    return existsSync(path) && readIfThere(fileSystem, path, parse) === old;
+  });
 }

@@ -18,7 +18,7 @@ import { nodeConfigOf } from '../directory/file-cache.ts';
 import { findCluster, type FindClusterOptions } from '../directory/find-cluster.ts';
 import type { Cluster, ClusterLocation } from '../directory/cluster-handle.ts';
 import { knownMembership, networkOf } from '../directory/cluster-network.ts';
-import { portTakerOf } from '../directory/port-taker.ts';
+import { portTakerOf } from '../directory/node-ports.ts';
 import { membersByFiles } from '../directory/stored-membership.ts';
 import { unreadableData } from '../directory/unreadable-data.ts';
 import { checkNodeFiles } from '../directory/validate-cluster.ts';

@@ -124,15 +124,14 @@ export async function nodesSpawnedIn(cluster: Place): Promise<readonly NodeComma
 
 /** Returns all node processes that this user may inspect, grouped by their `--dir`. */
 export async function findNodesByDirectory(): Promise<ReadonlyMap<string, readonly NodeCommand[]>> {
-  const found = new Map<string, readonly NodeCommand[]>();
+  const found = new Map<string, NodeCommand[]>();
   for (const node of await machine.processes.nodes()) {
     const { identity, directory, place } = node;
     const { osPid } = identity;
     if (directory === undefined) continue;
     // Skip other programs with the same flags: they neither run in a cluster nor hold its data.
     const isOurs = place.isCluster || (await holdsData(osPid, directory));
-    if (!isOurs) continue;
-    found.set(directory, [...(found.get(directory) ?? []), node]);
+    if (isOurs) found.getOrInsert(directory, []).push(node);
   }
   return found;
 }

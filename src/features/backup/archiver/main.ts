@@ -1,4 +1,4 @@
-/** The background process of `--backup`, or a short trial of its settings. `cluster/archiver` starts both. */
+/** The background process of `--backup`, or a short trial of its settings. `../cluster/` starts both. */
 
 import { once } from 'node:events';
 

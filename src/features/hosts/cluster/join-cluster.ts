@@ -23,7 +23,11 @@ import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { NetworkConfig } from '../../../core/config/network-config.ts';
 import type { NodeConfig } from '../../../core/config/node-config.ts';
 import { placementOf, type Placement } from '../../../core/config/placement.ts';
-import { renderClusterFile, renderNodeFile } from '../../../core/config/templates.ts';
+import {
+  renderClusterFile,
+  renderNodeFile,
+  renderGuestFile,
+} from '../../../core/config/templates.ts';
 import { formatEndpoint, type TcpEndpoint } from '../../../core/base/endpoint.ts';
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import type { Offer } from '../../../core/store/kv/model/access.ts';
@@ -54,7 +58,6 @@ import type {
   Place,
 } from '../../../core/cluster/directory/cluster-handle.ts';
 import { writeIgnoreFiles } from '../../../core/cluster/directory/ignore-files.ts';
-import { writeGuestDirectory } from './guest-directory.ts';
 import { planDisks, reserveDisks, takeDisk } from '../../../core/cluster/directory/node-disks.ts';
 import {
   clusterNames,
@@ -267,7 +270,7 @@ async function install(
   if (node === undefined) {
     const movedTo = await replaceExisting(before, otherCredential(before));
     const pem = credentials + welcome.authorityCertificate;
-    writeGuestDirectory({ directory, clusterId, seeds, credentials: pem });
+    writeGuestDirectory(layout, report, pem);
     return { ...report, credentialsFile: layout.clientCredentialsFile, movedTo };
   }
   const { pid, authorityKey, timing } = node;
@@ -326,4 +329,32 @@ export function pendingKeys({ authorityFile }: ClusterLayout): readonly string[]
   const directory = dirname(authorityFile);
   const paths = listIfThere(fileSystem, directory).map((name) => join(directory, name));
   return paths.filter((path) => PENDING_KEY.test(basename(path)));
+}
+
+/**
+ * Writes a guest directory, which has no nodes, and holds what a client on another host needs.
+ * `config/cluster.toml` is written last, so an interrupted call can be repeated.
+ */
+function writeGuestDirectory(
+  layout: ClusterLayout,
+  { clusterId, seeds }: Pick<JoinReport, 'clusterId' | 'seeds'>,
+  credentials: string,
+): void {
+  requireNoClusterIn(layout);
+  const files = [
+    [layout.clientCredentialsFile, credentials],
+    [layout.clusterFile, renderGuestFile({ fileSystem, clusterId, seeds })],
+  ] as const;
+  removeIfThere(fileSystem, layout.knownMembersFile);
+  for (const [path, text] of files) {
+    ensureDirectory(fileSystem, dirname(path));
+    writeFileAtomically(fileSystem, path, text);
+  }
+}
+
+function requireNoClusterIn({ directory, clusterFile }: ClusterLayout): void {
+  if (reading(clusterFile, () => fileSystem.status(clusterFile)) === undefined) return;
+  throw new OmnikvError('OMNIKV_CLUSTER_EXISTS', `${directory} already belongs to a cluster`, {
+    suggestions: ['name another directory with --dir'],
+  });
 }

@@ -1,4 +1,4 @@
-/** The background process of the Redis gateway. `cluster/redis` starts it. */
+/** The background process of the Redis gateway. `gateway-process.ts` starts it. */
 
 import { runCompanion } from '../../../../core/cluster/companions/companion-main.ts';
 import { connectToCluster } from '../../../../core/cluster/directory/connect-to-cluster.ts';
