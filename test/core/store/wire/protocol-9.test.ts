@@ -6,12 +6,11 @@ import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../../../src/features/hosts/access/announcement-codec.ts';
+import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
 import * as wire from '../../../../src/core/store/wire/index.ts';
 import { readRoot } from '../../../style/sources.ts';
 import { bodyOf, valueOf } from './frames.ts';
-
-const { FRAME_KIND } = wire;
 
 /** Decodes a frame, and returns the kind of its content and the frame that encodes it again. */
 function recode(frame: Uint8Array): readonly [kind: string, frame: Uint8Array] {

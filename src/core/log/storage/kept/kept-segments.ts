@@ -165,10 +165,7 @@ export class KeptSegments {
     });
   }
 
-  /**
-   * Drops the segments that another program has deleted from the list.
-   * @internal
-   */
+  /** Drops the segments that another program has deleted from the list. */
   forgetDeleted(): void {
     // A listing would wait for a slow removal in the directory, whereas a name is cached (R8).
     const { fileSystem } = this.#options;
