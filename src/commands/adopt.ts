@@ -25,7 +25,7 @@ import { usageError } from '../cli/base/to-omnikv-error.ts';
 import type { JsonObject } from '../cli/terminal/output.ts';
 import { advice, startNodes } from '../core/base/advice/index.ts';
 import { OmnikvError } from '../core/base/errors.ts';
-import { retentionOf } from '../core/config/backup-config.ts';
+import { retentionOf } from '../features/backup/cluster/backup-config.ts';
 import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
 import { adoptCluster, isRemote } from '../core/cluster/index.ts';
 import { hasQuorum } from '../features/hosts/cluster/with-credential.ts';

@@ -28,7 +28,7 @@ import { parseRetention, parseSize } from '../cli/base/units.ts';
 import { readToken } from '../cli/operations/read-token.ts';
 import { renderArchiveEvent } from '../features/backup/cli/render-archive.ts';
 import { isOwnArchive, turnBackupOff } from '../features/backup/cli/backup-settings.ts';
-import { DEFAULT_KEEP, retentionOf } from '../core/config/backup-config.ts';
+import { DEFAULT_KEEP, retentionOf } from '../features/backup/cluster/backup-config.ts';
 import { nodeFileSystem as fileSystem } from '../core/base/platform/node/node-file-system.ts';
 import { detectSupervision } from '../core/base/platform/supervisor.ts';
 import { keyOfToken, parseMemberList } from '../features/hosts/founding/index.ts';

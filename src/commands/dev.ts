@@ -30,7 +30,7 @@ import {
   withDevServer,
   type DevServer,
 } from '../lab/development/index.ts';
-import { DEFAULT_REDIS_PORT } from '../core/config/redis-config.ts';
+import { DEFAULT_REDIS_PORT } from '../features/redis/cluster/redis-config.ts';
 import { workingDirectory } from '../core/base/platform/surroundings.ts';
 import { homeOf } from '../core/cluster/index.ts';
 import { redisFilesNote } from '../features/redis/cluster/redis-files.ts';

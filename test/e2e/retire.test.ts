@@ -7,7 +7,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
-import { isArchiveReported, readBackupsFile } from '../../src/core/config/backups-file.ts';
+import {
+  isArchiveReported,
+  readBackupsFile,
+} from '../../src/features/backup/cluster/backups-file.ts';
 import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { ROOT } from '../style/sources.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';

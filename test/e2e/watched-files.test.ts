@@ -5,7 +5,10 @@ import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { isArchiveReported, readBackupsFile } from '../../src/core/config/backups-file.ts';
+import {
+  isArchiveReported,
+  readBackupsFile,
+} from '../../src/features/backup/cluster/backups-file.ts';
 import { nodeFileSystem } from '../../src/core/base/platform/node/node-file-system.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { BACKUPS_FILE } from '../../src/core/config/backups-file.ts';
+import { BACKUPS_FILE } from '../../src/features/backup/cluster/backups-file.ts';
 import { ArchiverProcess } from '../support/archiver-process.ts';
 import { holdAt } from '../support/held-command.ts';
 import { printedIn } from '../support/printed-command.ts';

@@ -1,6 +1,6 @@
 /** Keeps `omnikv dev` and its command away from the clusters that the user's shell knows. */
 
-import { DEFAULT_REDIS_PORT } from '../../core/config/redis-config.ts';
+import { DEFAULT_REDIS_PORT } from '../../features/redis/cluster/redis-config.ts';
 import type { DevServer } from './dev-server.ts';
 
 /** These name or unlock a cluster, for omnikv, for redis-cli, or by the convention of frameworks. */

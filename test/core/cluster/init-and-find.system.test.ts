@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
-import { readRedisConfig } from '../../../src/core/config/redis-config.ts';
+import { readRedisConfig } from '../../../src/features/redis/cluster/redis-config.ts';
 import {
   extendCluster,
   destroyCluster,

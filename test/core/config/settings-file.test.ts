@@ -2,9 +2,12 @@
 
 import { expect, it } from 'vitest';
 
-import { readBackupConfig, readBackupFlags } from '../../../src/core/config/backup-config.ts';
+import {
+  readBackupConfig,
+  readBackupFlags,
+} from '../../../src/features/backup/cluster/backup-config.ts';
 import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
-import { readRedisConfig } from '../../../src/core/config/redis-config.ts';
+import { readRedisConfig } from '../../../src/features/redis/cluster/redis-config.ts';
 import { replaceFile } from '../../../src/core/base/platform/replace-file.ts';
 import { MemoryFileSystem } from '../../support/memory-file-system.ts';
 

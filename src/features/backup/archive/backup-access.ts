@@ -5,14 +5,14 @@ import { readFile } from 'node:fs/promises';
 import { advice, launch, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import { decodeLeniently } from '../../../core/base/text/decode.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
+import type { BackupConfig } from '../cluster/backup-config.ts';
 import {
   bucketVariablesIn,
   ENDPOINT_VARIABLES,
   endpointIn,
   PLAIN_VARIABLES,
   type Variables,
-} from '../../../core/config/bucket-variables.ts';
+} from '../cluster/bucket-variables.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import {
   bucketEndpoint,

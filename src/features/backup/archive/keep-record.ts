@@ -5,7 +5,7 @@
 
 import { errorIdOf } from '../../../core/base/errors.ts';
 import { quantityOf, UNIT_MS } from '../../../core/base/text/quantities.ts';
-import { DEFAULT_KEEP } from '../../../core/config/backup-config.ts';
+import { DEFAULT_KEEP } from '../cluster/backup-config.ts';
 import type { StoredObject } from '../object-store/store.ts';
 import { lastTimeOf, objectsOf } from './model/contents.ts';
 import { keepRecordName, keepRecordsIn } from './model/names.ts';

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 
-import { readBackupConfig, type BackupConfig } from '../../../core/config/backup-config.ts';
+import { readBackupConfig, type BackupConfig } from '../cluster/backup-config.ts';
 import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 import { openStore, withKey, type EncryptionKey } from '../object-store/index.ts';
 import { failureOf, readAll, StoreError } from '../object-store/store.ts';

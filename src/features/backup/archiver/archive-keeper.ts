@@ -9,11 +9,7 @@
 import { readFile } from 'node:fs/promises';
 
 import { adviceOf, OmnikvError } from '../../../core/base/errors.ts';
-import {
-  readBackupConfig,
-  retentionOf,
-  type BackupConfig,
-} from '../../../core/config/backup-config.ts';
+import { readBackupConfig, retentionOf, type BackupConfig } from '../cluster/backup-config.ts';
 import { failureFileOf } from '../../../core/config/run-file.ts';
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';

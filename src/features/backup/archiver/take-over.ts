@@ -7,7 +7,7 @@
 
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
-import { readBackupConfig } from '../../../core/config/backup-config.ts';
+import { readBackupConfig } from '../cluster/backup-config.ts';
 import { nowMs } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { stopCompanion } from '../../../core/cluster/companions/companion-process.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../../core/base/advice/index.ts';
 import { adviceOf, OmnikvError } from '../../../core/base/errors.ts';
 import { printable } from '../../../core/base/text.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
+import type { BackupConfig } from '../cluster/backup-config.ts';
 import {
   awaitArchiver,
   restartArchiver,

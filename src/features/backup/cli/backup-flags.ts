@@ -2,7 +2,7 @@
 
 import { string } from '@oclif/core/flags';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
+import type { BackupConfig } from '../cluster/backup-config.ts';
 
 export type BackupFlags = Readonly<
   Record<keyof ReturnType<typeof backupFlags>, string | undefined>
@@ -32,7 +32,7 @@ export function ignoreSuccessorFlag() {
 /** Checks only the syntax, and resolves to undefined without `--backup`. */
 export async function backupOfFlags(flags: BackupFlags): Promise<BackupConfig | undefined> {
   if (flags.backup === undefined) return undefined;
-  const { readBackupFlags } = await import('../../../core/config/backup-config.ts');
+  const { readBackupFlags } = await import('../cluster/backup-config.ts');
   const flag = (name: keyof BackupFlags) => [name, flags[name]] as const;
   const given = {
     location: flag('backup'),

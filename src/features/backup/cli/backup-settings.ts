@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { advice, omnikv } from '../../../core/base/advice/index.ts';
 import { adviceOf, OmnikvError } from '../../../core/base/errors.ts';
-import { readBackupConfig, type BackupConfig } from '../../../core/config/backup-config.ts';
-import { endpointIn } from '../../../core/config/bucket-variables.ts';
+import { readBackupConfig, type BackupConfig } from '../cluster/backup-config.ts';
+import { endpointIn } from '../cluster/bucket-variables.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import { runTrial } from '../cluster/archiver-trial.ts';
 import { storeBackupConfig, withBackupFlags } from '../cluster/backup-setup.ts';

@@ -4,8 +4,8 @@ import { resolve } from 'node:path';
 
 import { advice, again, type Advice } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
-import { endpointIn } from '../../../core/config/bucket-variables.ts';
+import type { BackupConfig } from '../cluster/backup-config.ts';
+import { endpointIn } from '../cluster/bucket-variables.ts';
 import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
@@ -43,7 +43,7 @@ export async function backupSettingsOf(
   layout: ClusterLayout | undefined,
 ): Promise<BackupConfig | undefined> {
   if (layout === undefined || !isBackupConfigured({ layout, fileSystem })) return undefined;
-  const { readBackupConfig } = await import('../../../core/config/backup-config.ts');
+  const { readBackupConfig } = await import('../cluster/backup-config.ts');
   return readBackupConfig({ layout, fileSystem });
 }
 

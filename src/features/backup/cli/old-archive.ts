@@ -2,7 +2,7 @@
 
 import { advice, launch, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
-import { readBackupConfig } from '../../../core/config/backup-config.ts';
+import { readBackupConfig } from '../cluster/backup-config.ts';
 import { archiveRoleOf, savedReportsOf, type ArchiveRole } from '../cluster/archive-writer.ts';
 import { findCluster, identifyCluster, reach } from '../../../core/cluster/index.ts';
 import type { ClusterFeature } from '../../../core/cluster/directory/cluster-handle.ts';

@@ -3,12 +3,8 @@
 import { hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
-import {
-  BACKUPS_FILE,
-  readBackupsFile,
-  type StoredArchive,
-} from '../../../core/config/backups-file.ts';
+import type { BackupConfig } from './backup-config.ts';
+import { BACKUPS_FILE, readBackupsFile, type StoredArchive } from './backups-file.ts';
 import { isForeignArchive } from '../../../core/cluster/directory/cluster-identity.ts';
 import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 

@@ -2,7 +2,7 @@
 
 import { omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
-import { isBucketVariable } from '../../../core/config/bucket-variables.ts';
+import { isBucketVariable } from './bucket-variables.ts';
 import { flagsFor } from '../../../core/base/platform/memory/start-flags.ts';
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
 import {

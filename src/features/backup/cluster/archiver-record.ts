@@ -84,7 +84,7 @@ export function isBackupConfigured({ layout, fileSystem }: ClusterFiles): boolea
 /** Resolves to undefined if `config/backup.toml` is missing or invalid. */
 export async function configuredLocation(cluster: ClusterFiles): Promise<string | undefined> {
   if (!isBackupConfigured(cluster)) return undefined;
-  const { readBackupConfig } = await import('../../../core/config/backup-config.ts');
+  const { readBackupConfig } = await import('./backup-config.ts');
   try {
     return readBackupConfig(cluster)?.location;
   } catch (error) {

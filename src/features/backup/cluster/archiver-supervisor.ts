@@ -9,7 +9,7 @@ import type { Companion } from '../../../core/base/companion.ts';
 import { errorIdOf, reasonOf } from '../../../core/base/errors.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
 import { SHUTDOWN_GRACE_MS } from '../../../core/base/limits.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
+import type { BackupConfig } from './backup-config.ts';
 import { realScheduler } from '../../../core/base/platform/node/real-time.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { CompanionSupervisor } from '../../../core/cluster/companions/companion-supervisor.ts';

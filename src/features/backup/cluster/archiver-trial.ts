@@ -7,7 +7,7 @@ import { isAbsolute } from 'node:path';
 
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { formatDuration } from '../../../core/base/text.ts';
-import type { BackupConfig } from '../../../core/config/backup-config.ts';
+import type { BackupConfig } from './backup-config.ts';
 import { findProgram } from '../../../core/base/platform/programs/own-programs.ts';
 import {
   awaitReady,

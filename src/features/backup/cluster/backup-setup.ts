@@ -3,16 +3,8 @@
 import { isAbsolute, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
-import {
-  readBackupConfig,
-  renderBackupFile,
-  type BackupConfig,
-} from '../../../core/config/backup-config.ts';
-import {
-  PATH_VARIABLES,
-  PLAIN_VARIABLES,
-  type Variables,
-} from '../../../core/config/bucket-variables.ts';
+import { readBackupConfig, renderBackupFile, type BackupConfig } from './backup-config.ts';
+import { PATH_VARIABLES, PLAIN_VARIABLES, type Variables } from './bucket-variables.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
 import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';

@@ -2,7 +2,7 @@
 
 import { advice, elsewhere, omnikv } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
-import { encodeSuccessorsFile, readSuccessorsFile } from '../../../core/config/successors-file.ts';
+import { encodeSuccessorsFile, readSuccessorsFile } from '../../hosts/cluster/successors-file.ts';
 import { writeFileAtomically } from '../../../core/cluster/directory/cluster-files.ts';
 import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';
 

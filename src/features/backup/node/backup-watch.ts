@@ -18,7 +18,7 @@ import {
   UNNAMED_ARCHIVE,
   type BackupReports,
   type StoredArchive,
-} from '../../../core/config/backups-file.ts';
+} from '../cluster/backups-file.ts';
 import { replaceFileAsync } from '../../../core/base/platform/node/node-async-files.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import type { KeptSegments } from '../../../core/log/storage/kept/kept-segments.ts';

@@ -8,7 +8,7 @@
  */
 
 import { reasonOf } from '../../../core/base/errors.ts';
-import { encodeRescuerFile, readRescuerFile } from '../../../core/config/rescuer-file.ts';
+import { encodeRescuerFile, readRescuerFile } from '../cluster/rescuer-file.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import type { NodeContext } from '../../../core/node/server/node-feature.ts';
 import { replaceDataFile } from '../../../core/log/storage/directory/data-directory.ts';

@@ -2,7 +2,7 @@
 
 import { advice, again, elsewhere, omnikv } from '../../../core/base/advice/index.ts';
 import { errorIdOf, reasonOf } from '../../../core/base/errors.ts';
-import { readRescuerFile } from '../../../core/config/rescuer-file.ts';
+import { readRescuerFile } from '../cluster/rescuer-file.ts';
 import type { RequestOf } from '../../../core/store/wire/requests.ts';
 import { hostsOf, nodesWithHosts } from '../../../core/admin/index.ts';
 import type { Cluster, LocalCluster } from '../../../core/cluster/index.ts';

@@ -5,7 +5,7 @@
  */
 
 import { DEFAULT_COMMAND_TIMEOUT_MS } from '../../../core/base/limits.ts';
-import { UNNAMED_ARCHIVE, type StoredArchive } from '../../../core/config/backups-file.ts';
+import { UNNAMED_ARCHIVE, type StoredArchive } from '../cluster/backups-file.ts';
 import type {
   ArchiveLocation,
   ArchiveStatus,

@@ -13,10 +13,10 @@ import { advice, again } from '../../../core/base/advice/index.ts';
 import { attempt, type OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_INIT_NODES } from '../../../core/base/limits.ts';
 import { readAuthority } from '../../hosts/certificates/index.ts';
-import { readBackupsFile } from '../../../core/config/backups-file.ts';
+import { readBackupsFile } from '../cluster/backups-file.ts';
 import { withPortOffset } from '../../../core/config/network-config.ts';
 import { loadNodeConfig } from '../../../core/config/node-config.ts';
-import { readSuccessorsFile } from '../../../core/config/successors-file.ts';
+import { readSuccessorsFile } from '../../hosts/cluster/successors-file.ts';
 import { epochMs, nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
 import {
   abandonMembers,

@@ -5,7 +5,7 @@
 
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { parseAuthority, type Authority } from '../../hosts/certificates/index.ts';
-import { bucketVariablesIn } from '../../../core/config/bucket-variables.ts';
+import { bucketVariablesIn } from '../cluster/bucket-variables.ts';
 import { parseKey, type EncryptionKey } from '../object-store/index.ts';
 
 export interface Secrets {

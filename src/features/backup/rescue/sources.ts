@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 
 import { errorIdOf, OmnikvError, reasonOf } from '../../../core/base/errors.ts';
-import { BACKUPS_FILE, readBackupsFile } from '../../../core/config/backups-file.ts';
+import { BACKUPS_FILE, readBackupsFile } from '../cluster/backups-file.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { snapshotFile } from '../../../core/log/storage/index.ts';
 import { explainCold } from '../archive/explain-cold.ts';

@@ -12,11 +12,7 @@ import { advice, again, omnikv, type Advice } from '../../../core/base/advice/in
 import { crc32 } from '../../../core/base/codec/checksum.ts';
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { adviceForDirectory, nodeDataIn } from '../../../core/files/index.ts';
-import {
-  BACKUPS_FILE,
-  isArchiveReported,
-  readBackupsFile,
-} from '../../../core/config/backups-file.ts';
+import { BACKUPS_FILE, isArchiveReported, readBackupsFile } from '../cluster/backups-file.ts';
 import { archiveStateOf } from '../../../core/store/kv/archive-state.ts';
 import { KvStateMachine } from '../../../core/store/kv/kv-state-machine.ts';
 import { machine } from '../../../core/base/platform/machine.ts';

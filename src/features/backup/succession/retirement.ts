@@ -9,7 +9,7 @@ import {
   encodeSuccessorsFile,
   readSuccessorsFile,
   type StoredSuccessors,
-} from '../../../core/config/successors-file.ts';
+} from '../../hosts/cluster/successors-file.ts';
 import type { FileSystem, Logger } from '../../../core/base/platform/ports/index.ts';
 import { replaceDataFile } from '../../../core/log/storage/directory/data-directory.ts';
 

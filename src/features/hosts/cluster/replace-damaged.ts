@@ -29,7 +29,7 @@ import {
   failureFileOf,
   parseFailureFile,
 } from '../../../core/config/run-file.ts';
-import { readSuccessorsFile } from '../../../core/config/successors-file.ts';
+import { readSuccessorsFile } from './successors-file.ts';
 import {
   answerWhileDamaged,
   isRepeatedDamage,

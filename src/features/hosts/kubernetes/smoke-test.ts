@@ -17,7 +17,7 @@ import { connect as connectTls } from 'node:tls';
 
 import { EXIT, reasonOf } from '../../../core/base/errors.ts';
 import { readCredentials } from '../certificates/credentials.ts';
-import { DEFAULT_REDIS_PORT } from '../../../core/config/redis-config.ts';
+import { DEFAULT_REDIS_PORT } from '../../redis/cluster/redis-config.ts';
 import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../founding/index.ts';
 import { enrol } from '../cluster/enrol.ts';
 import { connectToCluster, locateCluster } from '../../../core/cluster/index.ts';

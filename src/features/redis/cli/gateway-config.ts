@@ -1,6 +1,6 @@
 /** Turns the flags of a gateway into its settings. `get` loads the flags, and must not load this code with them. */
 
-import { readRedisFlags, type RedisConfig } from '../../../core/config/redis-config.ts';
+import { readRedisFlags, type RedisConfig } from '../cluster/redis-config.ts';
 import { workingDirectory } from '../../../core/base/platform/surroundings.ts';
 import { listenFlag, type Prefix } from './gateway-flags.ts';
 

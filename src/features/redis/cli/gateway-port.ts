@@ -14,7 +14,7 @@ import {
 import type { JoinReport } from '../../hosts/cluster/join-cluster.ts';
 import { gatewayNetwork } from '../cluster/gateway-network.ts';
 import { configurePort, planPort, type WantedPort } from '../cluster/port-setup.ts';
-import { readRedisConfig } from '../../../core/config/redis-config.ts';
+import { readRedisConfig } from '../cluster/redis-config.ts';
 import type { ClusterFeature, Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import { gatewayConfigOf } from './gateway-config.ts';
 import { renderGatewayStart } from './redis-gateway.ts';

@@ -8,7 +8,7 @@ import {
   type CertificateFiles,
 } from '../../hosts/certificates/server-certificate.ts';
 import { loadNodeConfig } from '../../../core/config/node-config.ts';
-import { DEFAULT_REDIS_PORT, type RedisConfig } from '../../../core/config/redis-config.ts';
+import { DEFAULT_REDIS_PORT, type RedisConfig } from './redis-config.ts';
 import {
   formatEndpoint,
   isWildcard,

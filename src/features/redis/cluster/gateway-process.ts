@@ -1,6 +1,6 @@
 /** Starts and stops the Redis gateway of a cluster directory as a background process. */
 
-import type { RedisConfig } from '../../../core/config/redis-config.ts';
+import type { RedisConfig } from './redis-config.ts';
 import { flagsFor } from '../../../core/base/platform/memory/start-flags.ts';
 import {
   awaitReplacement,

@@ -7,11 +7,7 @@ import { resolve } from 'node:path';
 import { omnikv } from '../../../core/base/advice/index.ts';
 import { textOfFile } from '../../../core/base/text/decode.ts';
 import { expiryOf, readServerCertificate } from '../../hosts/certificates/server-certificate.ts';
-import {
-  readRedisConfig,
-  withSurvivingFiles,
-  type RedisConfig,
-} from '../../../core/config/redis-config.ts';
+import { readRedisConfig, withSurvivingFiles, type RedisConfig } from './redis-config.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { MAX_PASSWORD_BYTES, MIN_CHOSEN_PASSWORD_LENGTH } from '../../../core/base/limits.ts';
 import { reading } from '../../../core/cluster/directory/cluster-files.ts';

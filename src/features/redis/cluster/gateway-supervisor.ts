@@ -3,7 +3,7 @@
 import type { Companion } from '../../../core/base/companion.ts';
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import { SHUTDOWN_GRACE_MS } from '../../../core/base/limits.ts';
-import type { RedisConfig } from '../../../core/config/redis-config.ts';
+import type { RedisConfig } from './redis-config.ts';
 import type { Logger } from '../../../core/base/platform/ports/index.ts';
 import { CompanionSupervisor } from '../../../core/cluster/companions/companion-supervisor.ts';
 import type { Cluster } from '../../../core/cluster/directory/cluster-handle.ts';

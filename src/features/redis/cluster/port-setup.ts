@@ -8,11 +8,7 @@ import { join } from 'node:path';
 
 import { decodeLeniently } from '../../../core/base/text/decode.ts';
 import { createKeyFile } from '../../hosts/certificates/index.ts';
-import {
-  DEFAULT_REDIS_PORT,
-  readRedisConfig,
-  type RedisConfig,
-} from '../../../core/config/redis-config.ts';
+import { DEFAULT_REDIS_PORT, readRedisConfig, type RedisConfig } from './redis-config.ts';
 import { readTemplate } from '../../../core/config/templates.ts';
 import { parseTcpEndpoint, tcpEndpoint, type TcpEndpoint } from '../../../core/base/endpoint.ts';
 import { requireOwner } from '../../../core/base/platform/node/ownership.ts';

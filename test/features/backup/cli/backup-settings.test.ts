@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { readBackupConfig } from '../../../../src/core/config/backup-config.ts';
+import { readBackupConfig } from '../../../../src/features/backup/cluster/backup-config.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { storeFlags } from '../../../../src/features/backup/cluster/archiver-supervisor.ts';

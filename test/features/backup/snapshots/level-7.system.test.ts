@@ -26,13 +26,16 @@ import {
   isOwnAuthority,
   keyIdOf,
 } from '../../../../src/features/hosts/certificates/authority-names.ts';
-import { formatBackupsFile, readBackupsFile } from '../../../../src/core/config/backups-file.ts';
+import {
+  formatBackupsFile,
+  readBackupsFile,
+} from '../../../../src/features/backup/cluster/backups-file.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
-import { readRedisConfig } from '../../../../src/core/config/redis-config.ts';
+import { readRedisConfig } from '../../../../src/features/redis/cluster/redis-config.ts';
 import {
   encodeSuccessorsFile,
   readSuccessorsFile,
-} from '../../../../src/core/config/successors-file.ts';
+} from '../../../../src/features/hosts/cluster/successors-file.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import type { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
 import {

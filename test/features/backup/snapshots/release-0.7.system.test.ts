@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { readBackupsFile } from '../../../../src/core/config/backups-file.ts';
+import { readBackupsFile } from '../../../../src/features/backup/cluster/backups-file.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
-import { readRescuerFile } from '../../../../src/core/config/rescuer-file.ts';
-import { readSuccessorsFile } from '../../../../src/core/config/successors-file.ts';
+import { readRescuerFile } from '../../../../src/features/backup/cluster/rescuer-file.ts';
+import { readSuccessorsFile } from '../../../../src/features/hosts/cluster/successors-file.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { completeSwap } from '../../../../src/features/backup/rescue/rescue-swap.ts';

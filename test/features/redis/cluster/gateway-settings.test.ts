@@ -3,7 +3,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 
 import { gatewaySettings } from '../../../../src/features/redis/cluster/gateway-settings.ts';
-import type { RedisConfig } from '../../../../src/core/config/redis-config.ts';
+import type { RedisConfig } from '../../../../src/features/redis/cluster/redis-config.ts';
 
 afterEach(() => vi.unstubAllEnvs());
 

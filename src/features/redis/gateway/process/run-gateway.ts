@@ -16,7 +16,7 @@ import { type GatewayAddress } from '../../cluster/gateway-record.ts';
 import { gatewaySettings } from '../../cluster/gateway-settings.ts';
 import { hasMoved, withCredential } from '../../../hosts/cluster/with-credential.ts';
 import { REDIS_SOCKET_NAME } from '../../../../core/config/cluster-layout.ts';
-import type { RedisConfig } from '../../../../core/config/redis-config.ts';
+import type { RedisConfig } from '../../cluster/redis-config.ts';
 import { reasonOf } from '../../../../core/base/errors.ts';
 import { FileLogger, streamLogger } from '../../../../core/base/platform/node/file-logger.ts';
 import { nodeFileSystem as fileSystem } from '../../../../core/base/platform/node/node-file-system.ts';

@@ -1,6 +1,6 @@
 /** `data/nodeN/rescuer` holds the id of the survivor to whose `omnikv rescue` a node has agreed. */
 
-import type { FileSystem } from '../base/platform/ports/index.ts';
+import type { FileSystem } from '../../../core/base/platform/ports/index.ts';
 
 export function encodeRescuerFile(pid: number): Uint8Array {
   return new TextEncoder().encode(`${pid}\n`);

@@ -5,11 +5,11 @@
 
 import * as z from 'zod/mini';
 
-import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../base/text/quantities.ts';
-import type { FileSystem } from '../base/platform/ports/index.ts';
+import { quantityOf, UNIT_BYTES, UNIT_MS, type Units } from '../../../core/base/text/quantities.ts';
+import type { FileSystem } from '../../../core/base/platform/ports/index.ts';
 import { PLAIN_VARIABLES, type Variables } from './bucket-variables.ts';
-import type { ClusterLayout } from './cluster-layout.ts';
-import { configError } from '../base/settings/config-problem.ts';
+import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import { configError } from '../../../core/base/settings/config-problem.ts';
 import {
   absolutePath,
   parsedText,
@@ -18,15 +18,15 @@ import {
   textWhere,
   type Settings,
   type ValueRule,
-} from '../base/settings/setting.ts';
+} from '../../../core/base/settings/setting.ts';
 import {
   readSettingFlags,
   readSettingsFile,
   withSurvivingPaths,
   type SettingFlags,
-} from './settings-file.ts';
-import type { BACKUP_KEYS } from './settings-keys.ts';
-import { readTemplate } from './templates.ts';
+} from '../../../core/config/settings-file.ts';
+import type { BACKUP_KEYS } from '../../../core/config/settings-keys.ts';
+import { readTemplate } from '../../../core/config/templates.ts';
 
 export const DEFAULT_KEEP = '7d';
 const NAME = 'config/backup.toml';

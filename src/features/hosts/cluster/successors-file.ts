@@ -5,9 +5,9 @@
 
 import * as z from 'zod/mini';
 
-import { OmnikvError } from '../base/errors.ts';
-import { parseJson } from '../base/json.ts';
-import type { FileSystem } from '../base/platform/ports/index.ts';
+import { OmnikvError } from '../../../core/base/errors.ts';
+import { parseJson } from '../../../core/base/json.ts';
+import type { FileSystem } from '../../../core/base/platform/ports/index.ts';
 
 const FILE = z.object({
   /** The restored cluster that the node met, or that a peer reported. */

@@ -2,10 +2,14 @@
 
 import * as z from 'zod/mini';
 
-import { isWildcard, readTcpEndpoint } from '../base/endpoint.ts';
-import type { FileSystem } from '../base/platform/ports/index.ts';
-import type { ClusterLayout } from './cluster-layout.ts';
-import { ALLOWED_HTTP_ADDRESS, parseHttpAddress, type HttpAddress } from './http-address.ts';
+import { isWildcard, readTcpEndpoint } from '../../../core/base/endpoint.ts';
+import type { FileSystem } from '../../../core/base/platform/ports/index.ts';
+import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import {
+  ALLOWED_HTTP_ADDRESS,
+  parseHttpAddress,
+  type HttpAddress,
+} from '../../../core/config/http-address.ts';
 import {
   parsedText,
   pathIn,
@@ -13,14 +17,14 @@ import {
   textWhere,
   whole,
   type Settings,
-} from '../base/settings/setting.ts';
+} from '../../../core/base/settings/setting.ts';
 import {
   readSettingFlags,
   readSettingsFile,
   withSurvivingPaths,
   type SettingFlags,
-} from './settings-file.ts';
-import type { REDIS_KEYS } from './settings-keys.ts';
+} from '../../../core/config/settings-file.ts';
+import type { REDIS_KEYS } from '../../../core/config/settings-keys.ts';
 
 export const DEFAULT_REDIS_PORT = 6_379;
 const MAX_NAMES = 64;

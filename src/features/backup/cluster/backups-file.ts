@@ -9,9 +9,9 @@
 
 import * as z from 'zod/mini';
 
-import { crc32 } from '../base/codec/checksum.ts';
-import { parseJson } from '../base/json.ts';
-import type { FileSystem } from '../base/platform/ports/index.ts';
+import { crc32 } from '../../../core/base/codec/checksum.ts';
+import { parseJson } from '../../../core/base/json.ts';
+import type { FileSystem } from '../../../core/base/platform/ports/index.ts';
 
 export const BACKUPS_FILE = 'backups.json';
 /** The id of an archive without a valid name, such as the only one in a file of 0.5.0. */
