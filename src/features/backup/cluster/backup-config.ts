@@ -25,7 +25,7 @@ import {
   withSurvivingPaths,
   type SettingFlags,
 } from '../../../core/config/settings-file.ts';
-import type { BACKUP_KEYS } from '../../../core/config/settings-keys.ts';
+import type { BACKUP_KEYS } from './backup-files.ts';
 import { readTemplate } from '../../../core/config/templates.ts';
 
 export const DEFAULT_KEEP = '7d';

@@ -3,7 +3,6 @@
 import { readlinkSync } from 'node:fs';
 
 import { attempt } from '../../../core/base/errors.ts';
-import { BACKUP_KEYS } from '../../../core/config/settings-keys.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import {
@@ -18,6 +17,19 @@ import {
 } from '../../../core/cluster/directory/file-proofs.ts';
 import { requireNames, withRotated } from '../../../core/cluster/directory/own-files.ts';
 import { isSettingsCopy } from '../../hosts/cluster/host-files.ts';
+
+/** The keys of the settings in backup-config.ts, which this file must not load because of its TOML parser. */
+export const BACKUP_KEYS = [
+  'location',
+  'key_file',
+  'credentials_file',
+  'variables',
+  'keep',
+  'interval',
+  'max_size',
+  'append_only',
+  'origin',
+] as const;
 
 /** The suffix of a file or a data directory that is still being written. */
 const TEMPORARY = /(?:\.[0-9a-f]+)?\.tmp$/;

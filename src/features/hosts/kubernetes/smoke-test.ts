@@ -17,7 +17,6 @@ import { connect as connectTls } from 'node:tls';
 
 import { EXIT, reasonOf } from '../../../core/base/errors.ts';
 import { readCredentials } from '../certificates/credentials.ts';
-import { DEFAULT_REDIS_PORT } from '../../redis/cluster/redis-config.ts';
 import { keyOfToken, parseMemberList, SMOKE_TEST_OFFER } from '../founding/index.ts';
 import { enrol } from '../cluster/enrol.ts';
 import { connectToCluster, locateCluster } from '../../../core/cluster/index.ts';
@@ -25,6 +24,9 @@ import { KvHandle } from '../../../core/client/kv/kv-handle.ts';
 import { inClusterApi } from './in-cluster-api.ts';
 import { findOutdated } from './update-pods.ts';
 import { hostsClusterFeature } from '../cluster/feature.ts';
+
+/** The port of the chart's Service for Redis clients. */
+const SERVICE_PORT = 6_379;
 
 const TIMEOUT_MS = 90_000;
 
@@ -63,7 +65,7 @@ async function checkNodes(directory: string): Promise<void> {
 }
 
 async function connectToService(): Promise<Socket> {
-  const address = { host: service, port: DEFAULT_REDIS_PORT };
+  const address = { host: service, port: SERVICE_PORT };
   if (tls === 'none') return connect(address);
   if (tls === 'authority')
     return connectTls({ ...address, ca: [...readCredentials('tls/client.pem').pem().ca] });

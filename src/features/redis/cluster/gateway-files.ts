@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 
-import { REDIS_KEYS } from '../../../core/config/settings-keys.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { Place } from '../../../core/cluster/directory/cluster-handle.ts';
 import {
@@ -17,6 +16,22 @@ import {
   type Owner,
 } from '../../../core/cluster/directory/file-proofs.ts';
 import { requireNames, withRotated } from '../../../core/cluster/directory/own-files.ts';
+
+/** The keys of the settings in redis-config.ts, which this file must not load because of its TOML parser. */
+export const REDIS_KEYS = [
+  'port',
+  'password_file',
+  'no_password',
+  'listen',
+  'advertise',
+  'names',
+  'tls',
+  'certificate_file',
+  'key_file',
+  'master_name',
+  'cluster_mode',
+  'http',
+] as const;
 
 const GATEWAY = String.raw`redis(?:[1-9]\d{0,9})?`;
 const gatewayFile = byContentOr(hasGateway);

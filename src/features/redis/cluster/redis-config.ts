@@ -24,7 +24,7 @@ import {
   withSurvivingPaths,
   type SettingFlags,
 } from '../../../core/config/settings-file.ts';
-import type { REDIS_KEYS } from '../../../core/config/settings-keys.ts';
+import type { REDIS_KEYS } from './gateway-files.ts';
 
 export const DEFAULT_REDIS_PORT = 6_379;
 const MAX_NAMES = 64;
