@@ -2,7 +2,7 @@
  * Status, reports, progress and log lines, as people and programs read them.
  */
 
-import { findingLines, textOfLine } from '../../src/features/monitor/cli/render-findings.ts';
+import { findingLines, textOfLine } from '../../src/cli/views/render-findings.ts';
 import { SHELL } from '../../src/core/base/advice/index.ts';
 import { findingsOf } from '../../src/features/monitor/findings/findings.ts';
 import { statusToJson } from '../../src/features/monitor/findings/status-json.ts';

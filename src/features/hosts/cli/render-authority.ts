@@ -8,7 +8,7 @@ import type { ClusterStatus } from '../../../core/admin/index.ts';
 import { keyHolderProblem } from '../../monitor/findings/readings/authority.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
-import { noteFinding } from '../../monitor/cli/render-findings.ts';
+import { noteFinding } from '../../../cli/views/render-findings.ts';
 
 const PHASES = {
   both: 'the nodes trust both authorities, and present the old one',

@@ -32,7 +32,7 @@ import {
 } from '../../../core/base/advice/index.ts';
 import { printable } from '../../../core/base/text.ts';
 import type { JsonObject } from '../../../cli/terminal/output.ts';
-import { findingLines, textOfLine, type ShownLine } from './render-findings.ts';
+import { findingLines, textOfLine, type ShownLine } from '../../../cli/views/render-findings.ts';
 
 /** Explains why the cluster is stuck, or else why the leader leads, and then lists the findings. */
 export function whyLines(why: ClusterExplanation, audience: Audience): ShownLine[] {

@@ -6,7 +6,7 @@
  */
 
 import { copyOf, textOfBytes, type ByteString } from '../../../core/base/codec/byte-string.ts';
-import type { MeasuredKey } from './measure-keys.ts';
+import type { MeasuredKey } from '../../redis/key-readers/measure-keys.ts';
 
 export interface PrefixUsage {
   readonly db: number;

@@ -11,7 +11,7 @@ import {
 } from '../job-queues/index.ts';
 import { DatabaseReader, type Exchange } from '../../redis/key-readers/index.ts';
 import { clusterKeys } from './cluster-keys.ts';
-import { measureKeys } from './measure-keys.ts';
+import { measureKeys } from '../../redis/key-readers/measure-keys.ts';
 
 interface Finding {
   readonly owner: Owner;

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { Output } from '../../../../src/cli/terminal/output.ts';
-import { adviseOnFlush } from '../../../../src/features/redis/cli/flush-advice.ts';
+import { adviseOnFlush } from '../../../../src/features/monitor/cli/flush-advice.ts';
 
 const FLUSH = { atEpochMs: 5_000, index: 7 };
 const KEPT = { index: 7, timeMs: 5_000, untilMs: 9_000, keyCount: 1 };

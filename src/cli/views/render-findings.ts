@@ -1,9 +1,9 @@
 /** Shows a finding at length: its details or else its sentence, and then its actions. */
 
-import { joinAdvice, renderSuggestions, type Audience } from '../../../core/base/advice/index.ts';
-import { printable } from '../../../core/base/text.ts';
-import type { Occurrence } from '../findings/readings/reading.ts';
-import type { Output } from '../../../cli/terminal/output.ts';
+import { joinAdvice, renderSuggestions, type Audience } from '../../core/base/advice/index.ts';
+import { printable } from '../../core/base/text.ts';
+import type { Occurrence } from '../../features/monitor/findings/readings/reading.ts';
+import type { Output } from '../terminal/output.ts';
 
 /** A line with a command is never wrapped, because it could then not be pasted. */
 export type ShownLine = string | { readonly command: string };

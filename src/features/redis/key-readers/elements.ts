@@ -1,7 +1,7 @@
 /** Reads one page of a key for display. A cursor holds the whole position, so a browser can keep it. */
 
 import type { ByteString } from '../../../core/base/codec/byte-string.ts';
-import { pairsOf, RejectionError, type DatabaseReader } from '../../redis/key-readers/index.ts';
+import { pairsOf, RejectionError, type DatabaseReader } from './index.ts';
 import type { MeasuredKey } from './measure-keys.ts';
 
 /** A value, a field with its value, a member with its score, or an entry's id with its fields and values. */

@@ -1,7 +1,7 @@
 /** Measures keys in short steps of the leader. Eviction does not count that as a use of them. */
 
 import type { ByteString } from '../../../core/base/codec/byte-string.ts';
-import { HIDDEN } from '../../redis/engine/batch/hidden-commands.ts';
+import { HIDDEN } from '../engine/batch/hidden-commands.ts';
 import {
   DatabaseReader,
   firstRedisCursor,
@@ -9,7 +9,7 @@ import {
   type Exchange,
   type KeyPlace,
   type KeyType,
-} from '../../redis/key-readers/index.ts';
+} from './index.ts';
 
 export interface MeasuredKey extends KeyPlace {
   readonly type: KeyType;
