@@ -2,7 +2,6 @@ import { featureFlags } from '../cli/extension/command-feature.ts';
 import { writeAnswer } from '../cli/operations/operation-outcome.ts';
 import type { StoreFlags } from '../cli/operations/store-command.ts';
 import type { VersionedValue } from '../core/client/index.ts';
-import { collectStatus } from '../core/admin/index.ts';
 import {
   VerbCommand,
   argsOf,
@@ -61,6 +60,7 @@ export default class Get extends VerbCommand {
 
   /** Returns the nodes that have decided this value. A version is the log index of the write. */
   async #nodesWith({ version }: VersionedValue, flags: StoreFlags): Promise<readonly number[]> {
+    const { collectStatus } = await import('../core/admin/status/cluster-status.ts');
     const { nodes } = await collectStatus(this.reachCluster(flags), {
       timeoutMs: flags.timeout,
     });

@@ -16,12 +16,8 @@ import { scanKey } from '../cli/terminal/render-value.ts';
 import { bytesOfText } from '../core/base/codec/byte-string.ts';
 import { formatBytes } from '../core/base/text.ts';
 import { ALL_DATABASES } from '../features/redis/key-readers/index.ts';
-import {
-  KeySurvey,
-  walkKeys,
-  type MeasuredKey,
-  type PrefixUsage,
-} from '../features/queues/survey/index.ts';
+import { KeySurvey, type PrefixUsage } from '../features/queues/survey/index.ts';
+import { walkKeys, type MeasuredKey } from '../features/redis/key-readers/measure-keys.ts';
 
 /** The leader serves only other clients for at least this long after each step. */
 const PAUSE_MS = 2;

@@ -8,7 +8,9 @@ import {
   type KeyReader,
 } from '../../features/queues/job-queues/index.ts';
 import type { Exchange } from '../../features/redis/key-readers/index.ts';
-import { clusterKeys, type Element, type MeasuredKey } from '../../features/queues/survey/index.ts';
+import { clusterKeys } from '../../features/queues/survey/index.ts';
+import { type MeasuredKey } from '../../features/redis/key-readers/measure-keys.ts';
+import { type Element } from '../../features/redis/key-readers/elements.ts';
 import type { JobNote } from './key-listing.ts';
 
 const TIME_LABELS = { due: 'due', end: 'ended', expiry: 'expires' } as const;

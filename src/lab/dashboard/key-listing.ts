@@ -3,12 +3,8 @@
  * A ticket is one client's place in a lock, as a holder or a waiter.
  */
 
-import type {
-  MeasuredKey,
-  PrefixUsage,
-  Queue,
-  QueuePart,
-} from '../../features/queues/survey/index.ts';
+import type { PrefixUsage, Queue, QueuePart } from '../../features/queues/survey/index.ts';
+import type { MeasuredKey } from '../../features/redis/key-readers/measure-keys.ts';
 
 /** The request of `POST /api/keys`. */
 export interface KeyQuery {

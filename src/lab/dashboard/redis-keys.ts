@@ -17,13 +17,8 @@ import {
   type KeyFacts,
   type KeyType,
 } from '../../features/redis/key-readers/index.ts';
-import {
-  measureKeys,
-  readElements,
-  readPage,
-  type Element,
-  type MeasuredKey,
-} from '../../features/queues/survey/index.ts';
+import { measureKeys, type MeasuredKey } from '../../features/redis/key-readers/measure-keys.ts';
+import { readElements, readPage, type Element } from '../../features/redis/key-readers/elements.ts';
 import { jobNotesOf } from './job-notes.ts';
 import type {
   KeyPage,

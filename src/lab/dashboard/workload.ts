@@ -10,7 +10,8 @@ import {
   DatabaseReader,
   type Exchange,
 } from '../../features/redis/key-readers/index.ts';
-import { KeySurvey, walkKeys } from '../../features/queues/survey/index.ts';
+import { KeySurvey } from '../../features/queues/survey/index.ts';
+import { walkKeys } from '../../features/redis/key-readers/measure-keys.ts';
 import type { OverviewFigures, Point, PrefixTree, SurveyState } from './key-listing.ts';
 import { QueueTrends } from './queue-trends.ts';
 import { previewOf } from './redis-keys.ts';

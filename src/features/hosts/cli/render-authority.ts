@@ -5,7 +5,7 @@ import { isIssuedByCluster } from '../../../core/store/wire/node-status.ts';
 import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
 import type { AuthorityOverview, StepReport } from '../admin/rotate-authority.ts';
 import type { ClusterStatus } from '../../../core/admin/index.ts';
-import { keyHolderProblem } from '../../monitor/findings/readings/authority.ts';
+import { keyHolderProblem } from '../admin/key-holders.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import type { JsonObject, Output } from '../../../cli/terminal/output.ts';
 import { noteFinding } from '../../../cli/views/render-findings.ts';

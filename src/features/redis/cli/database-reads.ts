@@ -20,12 +20,8 @@ import {
   RejectionError,
   type Exchange,
 } from '../key-readers/index.ts';
-import {
-  measureKeys,
-  readElements,
-  walkKeys,
-  type MeasuredKey,
-} from '../../queues/survey/index.ts';
+import { measureKeys, walkKeys, type MeasuredKey } from '../key-readers/measure-keys.ts';
+import { readElements } from '../key-readers/elements.ts';
 import type { GetContext } from '../../../cli/extension/command-feature.ts';
 import type { GetRequest, ScanRequest } from '../../../cli/syntax/verb.ts';
 import { counted } from '../../../cli/terminal/counted.ts';

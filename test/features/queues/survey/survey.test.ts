@@ -7,7 +7,8 @@ import {
   ALL_DATABASES,
   clusterExchange,
 } from '../../../../src/features/redis/key-readers/index.ts';
-import { KeySurvey, walkKeys } from '../../../../src/features/queues/survey/index.ts';
+import { KeySurvey } from '../../../../src/features/queues/survey/index.ts';
+import { walkKeys } from '../../../../src/features/redis/key-readers/measure-keys.ts';
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { localClient } from '../../redis/key-readers/local-client.ts';
 

@@ -2,12 +2,11 @@
 
 import { advice, omnikv } from '../../../../core/base/advice/index.ts';
 import { ROTATION_WARNING_MS } from '../../../../core/base/limits.ts';
-import { nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
 import type { ClusterStatus } from '../../../../core/admin/status/cluster-status.ts';
 import type { AuthorityStatus } from '../../../../core/store/wire/node-status.ts';
-import { together, withVerb, type Facts, type Occurrence, type Reading } from './reading.ts';
+import { keyHolderProblem } from '../../../hosts/admin/key-holders.ts';
+import { together, withVerb, type Facts, type Reading } from './reading.ts';
 
-const MAX_NAMED_NODES = 8;
 const NEXT_STEP = advice`to see the next step: ${omnikv`authority`}`;
 
 /** What the node with the most recent state says about the certificate authority, if anything. */
@@ -19,38 +18,6 @@ export function authorityOf({
   if (authority === undefined) return undefined;
   const { formerKeyHolders, isInherited, rotation } = authority;
   return { formerKeyHolders, isInherited, rotation };
-}
-
-interface KeyHolders {
-  readonly formerKeyHolders: readonly number[];
-  readonly isInherited?: boolean | undefined;
-  readonly rotation?: { readonly formerKeyHolders: readonly number[] } | undefined;
-}
-
-/** Describes the former hosts that can still act as a node, if there are any. */
-export function keyHolderProblem(holders: KeyHolders): Occurrence | undefined {
-  const { formerKeyHolders: nodes, isInherited, rotation } = holders;
-  const former = (pids: readonly number[]): string =>
-    pids.length > MAX_NAMED_NODES ? `${pids.length} former nodes` : `former ${nodeList(pids)}`;
-  if (rotation !== undefined && rotation.formerKeyHolders.length > 0) {
-    return {
-      nodes: rotation.formerKeyHolders,
-      sentence: `${former(rotation.formerKeyHolders)} may have the new authority's key too`,
-      actions: ['finish this rotation, and then rotate again'],
-    };
-  }
-  const subjects = [
-    ...(nodes.length > 0 ? [former(nodes)] : []),
-    ...(isInherited ? ['the hosts from before the restore'] : []),
-  ];
-  if (subjects.length === 0) return undefined;
-  const remedy =
-    rotation === undefined ? omnikv`authority replace --save DIR` : 'finish the open rotation';
-  return {
-    nodes,
-    sentence: `${subjects.join(' and ')} had the authority's key, with which a host can act as any node`,
-    actions: [advice`to retire it: ${remedy}`],
-  };
 }
 
 export const formerHostHasKey: Reading = ({ status }) => {
