@@ -7,7 +7,6 @@ COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json tsconfig.build.json tsconfig.page.json ./
 COPY scripts scripts
-COPY bench bench
 COPY examples/key-value examples/key-value
 COPY src src
 RUN npm run build

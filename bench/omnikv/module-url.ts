@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
  * and the build mirrors it into build/.
  */
 export function moduleUrl(checkoutPath: string, source: string, mirrored: string): string {
-  const path = join(checkoutPath, 'build/src', mirrored);
-  return pathToFileURL(existsSync(path) ? path : join(checkoutPath, source)).href;
+  // The source comes first, because a checkout may still have the build/ of an earlier commit.
+  const path = join(checkoutPath, source);
+  return pathToFileURL(existsSync(path) ? path : join(checkoutPath, 'build/src', mirrored)).href;
 }
