@@ -8,10 +8,7 @@ import {
   type AuditLog,
   type AuditOutcome,
 } from '../../base/platform/audit-log.ts';
-import type {
-  ClientRequestBody,
-  ServerReplyBody,
-} from '../../store/wire/client-messages.ts';
+import type { ClientRequestBody, ServerReplyBody } from '../../store/wire/client-messages.ts';
 import { auditOf } from '../../store/wire/requests.ts';
 import type { ReplySink } from '../replica/requests/request.ts';
 import type { MemberAudit } from './member-audit.ts';

@@ -71,6 +71,7 @@ export type RequestHandlers = {
   readonly [Kind in FeatureKind]?: (
     body: RequestOf<Kind>,
     sender: Sender,
+    // oxlint-disable-next-line typescript/no-invalid-void-type -- A handler may pass on a call without a result.
   ) => ServerReplyBody | Promise<ServerReplyBody> | void;
 };
 

@@ -1,5 +1,7 @@
 /** Builds a node's response to `status`, with the fields of its parts. This code is not on the hot path. */
 
+import { unlink } from 'node:fs/promises';
+
 import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import { residentBytes } from '../../base/platform/node/resident-bytes.ts';
 import { formatBallot } from '../../log/omnipaxos/model/ballot.ts';
@@ -21,7 +23,6 @@ import { LoopDelay } from '../replica/loop-delay.ts';
 import { CurrentDigest } from './current-digest.ts';
 import type { FaultyDisk } from './faulty-disk.ts';
 import type { NodeContext, NodePart } from './node-feature.ts';
-import { StatusFileCheck } from './status-file-check.ts';
 
 type Peer = OmniPaxosStatus['peers'][number];
 
@@ -164,6 +165,47 @@ export class StatusReport {
     return use.heapBytes / heapBytes > use.totalBytes / budgetBytes
       ? { usedBytes: use.heapBytes, budgetBytes: heapBytes }
       : { usedBytes: use.totalBytes, budgetBytes };
+  }
+}
+
+/** Bounds the work that a client can cause by polling. */
+const MIN_FILE_CHECK_INTERVAL_MS = 250;
+
+/**
+ * Checks the data files whenever a client asks for the status, so that `stop` need not wait for the
+ * periodic check. The status reports the age of the last check instead of awaiting the new one,
+ * because a node with a stalled disk must still answer (R8).
+ *
+ * Dashboards poll the status too, and a thorough check for each poll would slow the writes. `stop`
+ * therefore requests one with an empty file.
+ */
+class StatusFileCheck {
+  readonly #requestFile: () => string;
+  readonly #check: (isThorough: boolean) => Promise<void>;
+  /** When the last finished check began. Opening the storage counts as the first one. */
+  #checkedAtMs = nodeClock.nowMs();
+  #isChecking = false;
+
+  constructor(requestFile: () => string, check: (isThorough: boolean) => Promise<void>) {
+    this.#requestFile = requestFile;
+    this.#check = check;
+  }
+
+  /** Starts a check if one is due, and returns the age of the last finished one. */
+  poll(): number {
+    const nowMs = nodeClock.nowMs();
+    const ageMs = Math.ceil(nowMs - this.#checkedAtMs);
+    if (this.#isChecking || ageMs < MIN_FILE_CHECK_INTERVAL_MS) return ageMs;
+    this.#isChecking = true;
+    const isRequested = unlink(this.#requestFile()).then(
+      () => true,
+      () => false,
+    );
+    void isRequested.then(this.#check).then(() => {
+      this.#isChecking = false;
+      this.#checkedAtMs = nowMs;
+    });
+    return ageMs;
   }
 }
 

@@ -27,7 +27,7 @@ import { NO_OBSERVER, type StateObserver } from './state-observer.ts';
 import type { Ticket, TicketState } from './model/ticket.ts';
 import type { VersionedValue } from './model/value.ts';
 import type { Command, OperationReply } from './operations/command.ts';
-import { keysOf, type ApplicationOperation, type Operation } from './operations/index.ts';
+import { keysOf, type ApplicationOperation } from './operations/index.ts';
 import { isMachineOperation } from './operations/machine.ts';
 import type { WrongType } from './operations/replies.ts';
 import { EffectApplier } from './apply-effects.ts';
@@ -271,15 +271,6 @@ export class KvApplication implements Application {
   /** At most `limit` tickets of the locks under a prefix, by name and then in order of arrival. */
   listTickets(prefix: string, limit: number): readonly Ticket[] {
     return this.#locks.list(prefix, limit);
-  }
-
-  /**
-   * Whether an operation on one key would exceed the quota as the next entry, at `index`. False
-   * while a snapshot is loading, and if eviction may make space.
-   */
-  exceedsQuota(operation: Operation, index: number): boolean {
-    if (this.#isLoading || this.evictable.sizeBytes > 0) return false;
-    return this.#executor.exceedsQuota(operation, index);
   }
 
   /**

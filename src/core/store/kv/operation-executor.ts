@@ -14,7 +14,6 @@ import {
   mayGrow,
   type StoreOperation,
   type KeyOperation,
-  type Operation,
   type Transaction,
 } from './operations/index.ts';
 import type { OperationReply } from './operations/replies.ts';
@@ -75,14 +74,6 @@ export class OperationExecutor {
       case 'setQuota':
         return this.#setQuota(operation, index);
     }
-  }
-
-  /** Whether an operation on one key would exceed the quota now. This changes nothing. */
-  exceedsQuota(operation: Operation, index: number): boolean {
-    if (!('key' in operation) || this.#surelyFits(operation)) return false;
-    const overlay = new StoreOverlay(this.#store);
-    executeStatement(overlay, operation, index);
-    return !this.#fits(overlay);
   }
 
   #setQuota({ quotaBytes, eviction }: SetQuota, index: number): OperationReply {

@@ -21,12 +21,11 @@ import { OtherClusters } from '../succession/other-clusters.ts';
 import { Retirement } from '../succession/retirement.ts';
 import { ArchiverWatch } from './archiver-watch.ts';
 import { BackupWatch } from './backup-watch.ts';
-import { RescueAgreement } from './rescue-agreement.ts';
-import { leaveIfRescued, watchForRescue } from './rescue-watch.ts';
+import { leaveIfRescued, RescueAgreement, watchForRescue } from './rescue-watch.ts';
 
 /** A retired node must not even recover its log, which rewrites the last segment (D48). */
 export function rejectIfRetired({ layout, pid, logger }: NodeSetup): void {
-  void new Retirement({ fileSystem: nodeFileSystem, layout, pid, logger });
+  new Retirement({ fileSystem: nodeFileSystem, layout, pid, logger });
 }
 
 export class BackupPart implements NodePart {

@@ -1,4 +1,4 @@
-/** Asks the other survivors to agree to this rescue, and to no other (backup/node/rescue-agreement.ts). */
+/** Asks the other survivors to agree to this rescue, and to no other (backup/node/rescue-watch.ts). */
 
 import { advice, again, elsewhere, omnikv } from '../../../core/base/advice/index.ts';
 import { errorIdOf, reasonOf } from '../../../core/base/errors.ts';

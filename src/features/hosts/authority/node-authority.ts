@@ -132,6 +132,24 @@ export class NodeAuthority {
     const { audit } = node.host;
     const warnings = new LogThrottle(logger, nodeClock);
     const configuration = () => replica.configuration;
+    const successorRenewals = new SuccessorRenewals({
+      clusterId,
+      applied: () =>
+        stateMachine.isLoading
+          ? undefined
+          : { access: stateMachine.access, predecessors: predecessorsOf(stateMachine.store.redis) },
+      requests,
+      signerFor: (current) => {
+        if (current === undefined) return readAuthority(layout);
+        const privateKey = directory.keyOf(current.id);
+        if (privateKey !== undefined) return { certificate: current.certificate, privateKey };
+        throw new OmnikvError(
+          'OMNIKV_OVERLOADED',
+          "this node does not have the authority's key yet",
+        );
+      },
+      issue: issueCertificate,
+    });
     this.services = [
       offerByCertificate(
         PORT_SERVICES.authorityKey,
@@ -143,7 +161,7 @@ export class NodeAuthority {
         new Renewals({ clusterId, requests, directory, warnings }),
         audit,
       ),
-      offerByCertificate(PORT_SERVICES.successorRenewal, this.#buildSuccessorRenewals(), audit),
+      offerByCertificate(PORT_SERVICES.successorRenewal, successorRenewals, audit),
     ];
   }
 
@@ -182,28 +200,6 @@ export class NodeAuthority {
       },
       problem,
     };
-  }
-
-  #buildSuccessorRenewals(): SuccessorRenewals {
-    const { layout, clusterId, stateMachine } = this.#node;
-    return new SuccessorRenewals({
-      clusterId,
-      applied: () =>
-        stateMachine.isLoading
-          ? undefined
-          : { access: stateMachine.access, predecessors: predecessorsOf(stateMachine.store.redis) },
-      requests: this.#requests,
-      signerFor: (current) => {
-        if (current === undefined) return readAuthority(layout);
-        const privateKey = this.#directory.keyOf(current.id);
-        if (privateKey !== undefined) return { certificate: current.certificate, privateKey };
-        throw new OmnikvError(
-          'OMNIKV_OVERLOADED',
-          "this node does not have the authority's key yet",
-        );
-      },
-      issue: issueCertificate,
-    });
   }
 
   async #rotate(phaseIdx: number): Promise<void> {

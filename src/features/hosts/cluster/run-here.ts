@@ -48,7 +48,7 @@ export interface RunHereOptions {
 /** Starts a companion of the node `pid`. The paths of `cluster` outlive a directory of links. */
 type Supervise = (cluster: Cluster, pid: number) => Promise<Companion>;
 
-/** The exports of `server/main.ts`. */
+/** The exports of `src/node-main.ts`. */
 interface NodeProgram {
   attachGateway(gateway: Companion): void;
   attachArchiver(archiver: Companion): void;

@@ -5,29 +5,37 @@
  * counters are updated as the node works. No label contains a key, unless `queue_names` is set.
  */
 
+import { createHash } from 'node:crypto';
+
 import { machine } from '../../../core/base/platform/machine.ts';
 import { nodeAsyncFiles } from '../../../core/base/platform/node/node-async-files.ts';
 import { nodeClock } from '../../../core/base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../../core/base/platform/node/node-file-system.ts';
 import { nodeScheduler } from '../../../core/base/platform/node/node-scheduler.ts';
 import { residentBytes } from '../../../core/base/platform/node/resident-bytes.ts';
+import { execFile } from '../../../core/base/platform/node/without-execa.ts';
 import { ballotsEqual, ZERO_BALLOT } from '../../../core/log/omnipaxos/model/ballot.ts';
 import type { ProtocolEvent } from '../../../core/log/omnipaxos/omnipaxos.ts';
 import { Histogram, type Exposition } from '../../../core/node/server/exposition.ts';
 import type { NodeContext, NodePart } from '../../../core/node/server/node-feature.ts';
 import { roundTripMsTo } from '../../../core/node/server/status.ts';
 import { evictedKeyCountOf } from '../../../core/store/kv/redis/eviction.ts';
-import type { LinkStatus, NodeStatus, Symptom } from '../../../core/store/wire/node-status.ts';
+import type {
+  LinkStatus,
+  NodeStatus,
+  SnapshotDigestsStatus,
+  Symptom,
+} from '../../../core/store/wire/node-status.ts';
 import type { HostsPart } from '../../hosts/node/hosts-part.ts';
 import { serveHealth } from '../../hosts/port/health-server.ts';
 import type { RedisPart } from '../../redis/node/redis-part.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { watchFirstUse } from './first-use.ts';
 import { whyNotReady } from './readiness.ts';
-import { writeStateChecksum } from './state-checksum.ts';
 import { SymptomWatch } from './symptom-watch.ts';
-import { notifyWhenReady } from './systemd.ts';
 import { ZoneWatch } from './zone-watch.ts';
+
+const READY_POLL_MS = 50;
 
 export class MonitorPart implements NodePart {
   readonly syncs: NodePart['syncs'];
@@ -87,8 +95,7 @@ export class MonitorPart implements NodePart {
   }
 
   onStarted(): void {
-    const { args, logger } = this.#node;
-    if (args.isSupervised) notifyWhenReady({ source: this, scheduler: nodeScheduler, logger });
+    if (this.#node.args.isSupervised) this.#notifySystemd();
   }
 
   get saved(): Promise<void> {
@@ -154,6 +161,26 @@ export class MonitorPart implements NodePart {
     this.#writeMemory(out);
     this.#writeDisk(out);
     this.#writeSymptoms(out);
+  }
+
+  /**
+   * Tells systemd when the node is first ready, if it has named a socket; see sd_notify(3).
+   *
+   * Node.js cannot send to a Unix datagram socket, so this runs `systemd-notify`. The unit needs
+   * `NotifyAccess=all` to accept the message from that child process.
+   */
+  #notifySystemd(): void {
+    const { logger } = this.#node;
+    const { NOTIFY_SOCKET, PATH } = process.env;
+    if (NOTIFY_SOCKET === undefined) return;
+    if (this.whyNotReady() !== undefined) {
+      nodeScheduler.after(READY_POLL_MS, () => this.#notifySystemd());
+      return;
+    }
+    execFile('systemd-notify', ['--ready'], { env: { NOTIFY_SOCKET, PATH } }, (error) => {
+      if (error === null) logger.info('systemd-notified');
+      else logger.warn('systemd-not-notified', { error: error.message });
+    });
   }
 
   #writeProcess(out: Exposition): void {
@@ -374,4 +401,22 @@ export class MonitorPart implements NodePart {
       space?.reserveBytes,
     );
   }
+}
+
+/**
+ * Lets Prometheus compare the states of the nodes, as `omnikv status` does (D38).
+ *
+ * The metrics need no credential, and the difference of two digests can reveal a changed value, so
+ * only 16 bits of a hash are exported. A label with the index would create a series for each snapshot.
+ */
+function writeStateChecksum(out: Exposition, digests: SnapshotDigestsStatus | undefined): void {
+  const last = digests?.made.at(-1);
+  const labels = { format: digests?.format ?? 0 };
+  const hash = last && createHash('sha256').update(`${last.snapshotIdx} ${last.digest}`).digest();
+  out.gauge('omnikv_state_checksum_index', 'The index of the last state that has a checksum.', [
+    [labels, last?.snapshotIdx],
+  ]);
+  out.gauge('omnikv_state_checksum', 'A checksum of that state and its index.', [
+    [labels, hash?.readUInt16BE()],
+  ]);
 }
