@@ -12,7 +12,7 @@ import { advice, omnikv, stopNodes as stopAdvice } from '../../core/base/advice/
 import { errorIdOf, OmnikvError } from '../../core/base/errors.ts';
 import { parseJson } from '../../core/base/json.ts';
 import { DEFAULT_START_TIMEOUT_MS, DEV_KEEP_FOR_UNDO_BYTES } from '../../core/base/limits.ts';
-import { ClusterLayout } from '../../core/config/cluster-layout.ts';
+import type { ClusterLayout } from '../../core/config/cluster-layout.ts';
 import { PROCESS } from '../../core/config/run-file.ts';
 import { machine } from '../../core/base/platform/machine.ts';
 import { nodeFileSystem as fileSystem } from '../../core/base/platform/node/node-file-system.ts';

@@ -15,7 +15,7 @@ import {
 import { dirname, isAbsolute, join } from 'node:path';
 
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
-import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { HttpAddress } from '../../../core/config/http-address.ts';
 import { encodeRunDirectoryFile, parseSupervisorFile } from '../../../core/config/run-file.ts';
 import { isDirectoryHeld } from './held-directory.ts';

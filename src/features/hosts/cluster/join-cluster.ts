@@ -19,7 +19,7 @@ import {
   type Welcome,
 } from '../certificates/index.ts';
 import { encodeAddressesFile } from '../../../core/config/addresses-file.ts';
-import { ClusterLayout } from '../../../core/config/cluster-layout.ts';
+import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import type { NetworkConfig } from '../../../core/config/network-config.ts';
 import type { NodeConfig } from '../../../core/config/node-config.ts';
 import { placementOf, type Placement } from '../../../core/config/placement.ts';
