@@ -127,7 +127,7 @@ function throwPidMismatch(document: TomlDocument, pid: number, written: number):
  * peers nor an explicitly written default changes it.
  */
 function digestOf(omniPaxos: OmniPaxosConfig, settings: object): string {
-  const peers = [...omniPaxos.peers].sort((a, b) => a - b);
+  const peers = omniPaxos.peers.toSorted((a, b) => a - b);
   const canonical = JSON.stringify([Object.assign({}, omniPaxos, { peers }), settings]);
   return crc32(canonical).toString(16).padStart(8, '0');
 }

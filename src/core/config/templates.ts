@@ -76,7 +76,7 @@ export function renderNodeFile(options: RenderNodeFileOptions): string {
     ].join('\n');
     const at = indexOf(table);
     if (at === -1) sections.splice(indexOf('network'), 0, `[${table}]\n${lines}`);
-    else sections[at] += `\n\n${lines}`;
+    else sections[at] = `${sections[at]!}\n\n${lines}`;
   }
   return `${sections.join('\n\n')}\n`;
 }

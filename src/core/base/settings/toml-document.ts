@@ -3,7 +3,7 @@
  *
  * Numbers are re-read from their source text, because the parser returns 1 for `1.0` and wraps
  * integers beyond 2^63. Here a float becomes NaN and a large integer becomes a bigint, so the
- * validation of the options (config-schema.ts) rejects both.
+ * rule of a setting rejects both.
  */
 
 import toml from '@iarna/toml';
