@@ -16,7 +16,7 @@ import { wrapText } from '../../src/cli/terminal/wrap-text.ts';
 import { eventsBetween } from '../../src/features/monitor/events/cluster-events.ts';
 import { describeEvent } from '../../src/features/monitor/events/describe-events.ts';
 import type { ClusterOverview } from '../../src/core/admin/status/cluster-overview.ts';
-import { explainStatus } from '../../src/features/monitor/findings/explain-cluster.ts';
+import { explainStatus } from '../../src/features/monitor/why/explain-cluster.ts';
 import { labPicture, labStatus, labSummary, type Lab } from '../support/lab-status.ts';
 
 const SIZES = [

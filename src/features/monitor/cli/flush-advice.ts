@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 
 import { advice, omnikv, renderLines, type Action } from '../../../core/base/advice/index.ts';
 import { printable } from '../../../core/base/text.ts';
-import type { ClusterExplanation } from '../findings/explain-cluster.ts';
+import type { ClusterExplanation } from '../why/explain-cluster.ts';
 import type { Output } from '../../../cli/terminal/output.ts';
 
 interface LoggedFlush {

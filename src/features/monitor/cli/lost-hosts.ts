@@ -5,7 +5,7 @@
 
 import { advice, elsewhere, omnikv, type HostAddress } from '../../../core/base/advice/index.ts';
 import { nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import type { ClusterExplanation } from '../findings/explain-cluster.ts';
+import type { ClusterExplanation } from '../why/explain-cluster.ts';
 import { hostAt, type RecoveryStep } from '../../backup/cli/recovery-steps.ts';
 
 interface Host extends HostAddress {

@@ -9,12 +9,16 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import { formatDuration, shellQuote } from '../../../core/base/text.ts';
 import type { DirectedFault } from '../../../core/store/wire/link-fault.ts';
 import { formatDiskSpace } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import { lostHalfOf, type LostHalf } from '../../../core/admin/diagnosis/lost-half.ts';
+import { lostHalfOf, type LostHalf } from '../why/lost-half.ts';
 import { adviceIn, withImpact, type Finding } from '../findings/findings.ts';
 import type { ClusterStatus } from '../../../core/admin/index.ts';
 import { silentLeaders } from '../../../core/admin/nodes/find-leader.ts';
 import { describeDifference } from '../../../core/admin/status/compare-states.ts';
-import { describeEviction, describeUsage, storeOf } from '../../../core/admin/status/store-usage.ts';
+import {
+  describeEviction,
+  describeUsage,
+  storeOf,
+} from '../../../core/admin/status/store-usage.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import { renderTable } from '../../../cli/terminal/output.ts';
 

@@ -1,25 +1,21 @@
 /** Renders the result of `why` as text and as JSON. */
 
-import type { ClusterExplanation } from '../findings/explain-cluster.ts';
-import type {
-  Remedy,
-  RemedySet,
-  SmallestRemedies,
-} from '../../../core/admin/diagnosis/remedies.ts';
+import type { ClusterExplanation } from '../why/explain-cluster.ts';
+import type { Remedy, RemedySet, SmallestRemedies } from '../why/remedies.ts';
 import type {
   Answer,
   LeaderExplanation,
   NoLeaderExplanation,
   PeerAnswer,
   Restraint,
-} from '../../../core/admin/diagnosis/why-leader.ts';
-import type { StuckExplanation } from '../../../core/admin/diagnosis/why-stuck.ts';
+} from '../why/why-leader.ts';
+import type { StuckExplanation } from '../why/why-stuck.ts';
 import {
   describeCandidates,
   inBallot,
   nodeList,
 } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import { describeDial } from '../../../core/admin/diagnosis/connections.ts';
+import { describeDial } from '../why/connections.ts';
 import { findingToJson, type Finding } from '../findings/findings.ts';
 import { failureToJson } from '../findings/status-json.ts';
 import {

@@ -4,7 +4,7 @@ import { omnikv, showLogs } from '../../../core/base/advice/index.ts';
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { adviceIn, blockedWritesError, hasRetired, withImpact } from '../findings/findings.ts';
 import { checkHosts } from '../findings/readings/members.ts';
-import type { ClusterExplanation } from '../findings/explain-cluster.ts';
+import type { ClusterExplanation } from '../why/explain-cluster.ts';
 import { lostMajority } from './render-status.ts';
 import { commandsOf } from './render-why.ts';
 

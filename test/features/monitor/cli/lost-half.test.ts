@@ -6,9 +6,9 @@ import { stepsInsteadOfRestore } from '../../../../src/features/monitor/cli/lost
 import { renderSteps } from '../../../../src/features/backup/cli/recovery-steps.ts';
 import { SHELL } from '../../../../src/core/base/advice/index.ts';
 import type { LinkStatus, NodeStatus } from '../../../../src/core/store/wire/node-status.ts';
-import { failedDialsOf } from '../../../../src/core/admin/diagnosis/connections.ts';
-import { lostHalfOf } from '../../../../src/core/admin/diagnosis/lost-half.ts';
-import type { ClusterExplanation } from '../../../../src/features/monitor/findings/explain-cluster.ts';
+import { failedDialsOf } from '../../../../src/features/monitor/why/connections.ts';
+import { lostHalfOf } from '../../../../src/features/monitor/why/lost-half.ts';
+import type { ClusterExplanation } from '../../../../src/features/monitor/why/explain-cluster.ts';
 import type { ClusterStatus } from '../../../../src/core/admin/index.ts';
 import { configurationOf } from '../../../support/abandonment.ts';
 

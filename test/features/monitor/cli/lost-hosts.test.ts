@@ -8,7 +8,7 @@ import {
   SUPERVISORS,
   type Supervision,
 } from '../../../../src/core/base/advice/index.ts';
-import type { ClusterExplanation } from '../../../../src/features/monitor/findings/explain-cluster.ts';
+import type { ClusterExplanation } from '../../../../src/features/monitor/why/explain-cluster.ts';
 
 /** The steps for a stuck cluster whose node 1 is on this host. */
 function stepsFor(states: string, supervisor?: Supervision['supervisor'], newestPid?: number) {

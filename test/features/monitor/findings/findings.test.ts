@@ -12,7 +12,7 @@ import {
   CONDITIONS,
   type Condition,
 } from '../../../../src/features/monitor/findings/conditions.ts';
-import { explainStatus } from '../../../../src/features/monitor/findings/explain-cluster.ts';
+import { explainStatus } from '../../../../src/features/monitor/why/explain-cluster.ts';
 import { findingsOf } from '../../../../src/features/monitor/findings/findings.ts';
 import { sentenceOn, statusToJson } from '../../../../src/features/monitor/findings/status-json.ts';
 import type { ClusterStatus, ManagedCluster } from '../../../../src/core/admin/index.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { renderWhy } from '../../../../src/features/monitor/cli/render-why.ts';
 import { sentenceOn, statusToJson } from '../../../../src/features/monitor/findings/status-json.ts';
-import { explainStatus } from '../../../../src/features/monitor/findings/explain-cluster.ts';
+import { explainStatus } from '../../../../src/features/monitor/why/explain-cluster.ts';
 import { blockedWritesError } from '../../../../src/features/monitor/findings/findings.ts';
 import { eventsBetween } from '../../../../src/features/monitor/events/cluster-events.ts';
 import {

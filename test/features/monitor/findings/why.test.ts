@@ -9,9 +9,9 @@ import {
   renderWhyLeader,
   whyToJson,
 } from '../../../../src/features/monitor/cli/render-why.ts';
-import { smallestRemedies } from '../../../../src/core/admin/diagnosis/remedies.ts';
-import { explainLeader } from '../../../../src/core/admin/diagnosis/why-leader.ts';
-import { explainStatus } from '../../../../src/features/monitor/findings/explain-cluster.ts';
+import { smallestRemedies } from '../../../../src/features/monitor/why/remedies.ts';
+import { explainLeader } from '../../../../src/features/monitor/why/why-leader.ts';
+import { explainStatus } from '../../../../src/features/monitor/why/explain-cluster.ts';
 import { renderAll } from '../../../../src/core/base/advice/index.ts';
 import { labPicture, labStatus, type Lab } from '../../../support/lab-status.ts';
 

@@ -6,10 +6,14 @@
  * user does not need to act.
  */
 
-import { candidatesOf, quorumSize, type ClusterOverview } from '../status/cluster-overview.ts';
-import { isStalled } from '../status/symptoms.ts';
+import {
+  candidatesOf,
+  quorumSize,
+  type ClusterOverview,
+} from '../../../core/admin/status/cluster-overview.ts';
+import { isStalled } from '../../../core/admin/status/symptoms.ts';
 import { smallestRemedies, type SmallestRemedies } from './remedies.ts';
-import { cutLinks, diagnose } from './diagnosis.ts';
+import { cutLinks, diagnose } from '../../../core/admin/diagnosis/diagnosis.ts';
 import { peersOf, type PeerAnswer } from './why-leader.ts';
 
 export type StuckExplanation =

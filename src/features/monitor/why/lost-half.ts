@@ -1,9 +1,9 @@
 /** Finds out whether `member abandon` would help a cluster that is stuck. This module is pure. */
 
-import { ABANDON_SILENCE_MS } from '../../base/limits.ts';
-import { meetsEveryQuorum } from '../../base/membership.ts';
-import { quorumSizeOf } from '../nodes/current-members.ts';
-import type { ClusterStatus, NodeView } from '../status/cluster-status.ts';
+import { ABANDON_SILENCE_MS } from '../../../core/base/limits.ts';
+import { meetsEveryQuorum } from '../../../core/base/membership.ts';
+import { quorumSizeOf } from '../../../core/admin/nodes/current-members.ts';
+import type { ClusterStatus, NodeView } from '../../../core/admin/status/cluster-status.ts';
 
 export interface LostHalf {
   readonly lost: readonly number[];

@@ -7,8 +7,12 @@
  * subsets is needed. The result is the minimum over all nodes.
  */
 
-import { quorumSize, type ClusterOverview, type NodeOverview } from '../status/cluster-overview.ts';
-import { isStalled } from '../status/symptoms.ts';
+import {
+  quorumSize,
+  type ClusterOverview,
+  type NodeOverview,
+} from '../../../core/admin/status/cluster-overview.ts';
+import { isStalled } from '../../../core/admin/status/symptoms.ts';
 
 export type Remedy =
   | { readonly kind: 'recover' | 'resume'; readonly pid: number }

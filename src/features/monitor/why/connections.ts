@@ -1,7 +1,7 @@
 /** Lists the connections between hosts that cannot be opened, with the address and the cause. */
 
-import type { DialStatus } from '../../store/wire/node-status.ts';
-import type { NodeView } from '../status/cluster-status.ts';
+import type { DialStatus } from '../../../core/store/wire/node-status.ts';
+import type { NodeView } from '../../../core/admin/status/cluster-status.ts';
 
 export interface FailedDial extends DialStatus {
   readonly from: number;

@@ -7,25 +7,21 @@
 import { sickNodesOf } from '../../../core/admin/status/cluster-overview.ts';
 import type { UndoableFlush } from '../../../core/store/wire/node-status.ts';
 import { undoableFlushOf } from '../../backup/admin/backup-overview.ts';
-import { fullOverviewOf, type FullOverview } from './full-overview.ts';
+import { fullOverviewOf, type FullOverview } from '../findings/full-overview.ts';
 import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
 import {
   collectOverview,
   type StatusOptions,
 } from '../../../core/admin/status/collect-overview.ts';
 import type { SickNode } from '../../../core/admin/status/symptoms.ts';
-import {
-  explainLeader,
-  type LeaderExplanation,
-  type NoLeaderExplanation,
-} from '../../../core/admin/diagnosis/why-leader.ts';
-import { explainStuck, type StuckExplanation } from '../../../core/admin/diagnosis/why-stuck.ts';
+import { explainLeader, type LeaderExplanation, type NoLeaderExplanation } from './why-leader.ts';
+import { explainStuck, type StuckExplanation } from './why-stuck.ts';
 import type { ManagedCluster } from '../../../core/admin/nodes/managed-cluster.ts';
-import { failedDialsOf, type FailedDial } from '../../../core/admin/diagnosis/connections.ts';
+import { failedDialsOf, type FailedDial } from './connections.ts';
 import type { DeadNode } from '../../../core/admin/diagnosis/failures.ts';
-import { lostHalfOf, type LostHalf } from '../../../core/admin/diagnosis/lost-half.ts';
+import { lostHalfOf, type LostHalf } from './lost-half.ts';
 import { newestRunningMember } from '../../../core/admin/diagnosis/newest-survivor.ts';
-import { findingsOf, type Finding } from './findings.ts';
+import { findingsOf, type Finding } from '../findings/findings.ts';
 
 /** Why the leader leads and whether the cluster makes progress. Both come from the same poll. */
 export interface ClusterExplanation {

@@ -3,7 +3,7 @@
  * This module is pure.
  */
 
-import { formatBallot, type Ballot } from '../../log/omnipaxos/model/ballot.ts';
+import { formatBallot, type Ballot } from '../../../core/log/omnipaxos/model/ballot.ts';
 import {
   candidatesOf,
   claimantOf,
@@ -12,10 +12,10 @@ import {
   quorumSize,
   type ClusterOverview,
   type NodeOverview,
-} from '../status/cluster-overview.ts';
-import type { NodeState } from '../nodes/managed-cluster.ts';
-import { isStalled } from '../status/symptoms.ts';
-import { linkNames } from './diagnosis.ts';
+} from '../../../core/admin/status/cluster-overview.ts';
+import type { NodeState } from '../../../core/admin/nodes/managed-cluster.ts';
+import { isStalled } from '../../../core/admin/status/symptoms.ts';
+import { linkNames } from '../../../core/admin/diagnosis/diagnosis.ts';
 
 /** A ballot in the form that `why --json` prints. */
 interface ShownBallot {
