@@ -9,7 +9,7 @@ import {
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
-import { outdatedArchives } from '../../src/features/monitor/findings/readings/outdated-archives.ts';
+import { outdatedArchives } from '../../src/features/monitor/findings/readings/archives.ts';
 import type { Facts } from '../../src/features/monitor/findings/readings/reading.ts';
 import { openStore } from '../../src/features/backup/object-store/index.ts';
 import { readRoot } from '../style/sources.ts';

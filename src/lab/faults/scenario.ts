@@ -86,17 +86,13 @@ async function fallBehind(
   const cut = { links, change: { kind: 'cut' }, before: 'healed' } as const;
   await breakLinks(cluster, { ...cut, durationMs: FIRST_CUT_MS, onStep });
   const deadlineMs = nowMs() + FALL_BEHIND_MS;
-  const contact = new NodeContact(cluster);
-  try {
-    while (nowMs() < deadlineMs) {
-      // Ask the leader first, so that an entry the hub lacks afterwards proves a real lag.
-      const leaderIdx = (await contact.askOne(pidOf('leader'), ASK_MS)).status?.decidedIdx ?? 0;
-      const hubIdx = (await contact.askOne(pidOf('hub'), ASK_MS)).status?.acceptedIdx ?? leaderIdx;
-      if (hubIdx < leaderIdx) return { hubIdx, leaderIdx };
-      await sleep(POLL_MS);
-    }
-    return undefined;
-  } finally {
-    contact.close();
+  using contact = new NodeContact(cluster);
+  while (nowMs() < deadlineMs) {
+    // Ask the leader first, so that an entry the hub lacks afterwards proves a real lag.
+    const leaderIdx = (await contact.askOne(pidOf('leader'), ASK_MS)).status?.decidedIdx ?? 0;
+    const hubIdx = (await contact.askOne(pidOf('hub'), ASK_MS)).status?.acceptedIdx ?? leaderIdx;
+    if (hubIdx < leaderIdx) return { hubIdx, leaderIdx };
+    await sleep(POLL_MS);
   }
+  return undefined;
 }

@@ -49,25 +49,21 @@ export async function askUntil<Result>(
 ): Promise<Result> {
   const startedAtMs = nowMs();
   const deadlineMs = startedAtMs + timeoutMs;
-  const contact = new NodeContact(cluster);
-  try {
-    for (;;) {
-      const leftMs = Math.max(deadlineMs - nowMs(), 1);
-      const askedAtMs = nowMs();
-      const answers = await contact.poll(leftMs).catch((error: unknown) => {
-        // No seed has answered yet, so there are no nodes to evaluate.
-        if (errorIdOf(error) === 'OMNIKV_UNREACHABLE' && nowMs() < deadlineMs) return undefined;
-        throw error;
-      });
-      const pauseMs = pauseAfter(nowMs() - askedAtMs);
-      await requireSupportedNodes(cluster, answers ?? []);
-      const result = answers && (await evaluate(answers, nowMs() >= deadlineMs, contact));
-      if (result !== undefined) return result;
-      const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (nowMs() - startedAtMs));
-      await sleep(Math.min(pollMs, MAX_PAUSE_MS, leftMs));
-    }
-  } finally {
-    contact.close();
+  using contact = new NodeContact(cluster);
+  for (;;) {
+    const leftMs = Math.max(deadlineMs - nowMs(), 1);
+    const askedAtMs = nowMs();
+    const answers = await contact.poll(leftMs).catch((error: unknown) => {
+      // No seed has answered yet, so there are no nodes to evaluate.
+      if (errorIdOf(error) === 'OMNIKV_UNREACHABLE' && nowMs() < deadlineMs) return undefined;
+      throw error;
+    });
+    const pauseMs = pauseAfter(nowMs() - askedAtMs);
+    await requireSupportedNodes(cluster, answers ?? []);
+    const result = answers && (await evaluate(answers, nowMs() >= deadlineMs, contact));
+    if (result !== undefined) return result;
+    const pollMs = Math.max(POLL_MS, pauseMs, POLL_SHARE * (nowMs() - startedAtMs));
+    await sleep(Math.min(pollMs, MAX_PAUSE_MS, leftMs));
   }
 }
 
@@ -189,6 +185,10 @@ export class NodeContact {
       (client) => client.close(),
       () => undefined,
     );
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 }
 

@@ -83,13 +83,9 @@ export async function collectStatus(
   cluster: ManagedCluster,
   options: { readonly timeoutMs?: number | undefined } = {},
 ): Promise<ClusterStatus> {
-  const contact = new NodeContact(cluster);
-  try {
-    const timeoutMs = options.timeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS;
-    return await describeAnswers(cluster, await contact.ask(timeoutMs));
-  } finally {
-    contact.close();
-  }
+  using contact = new NodeContact(cluster);
+  const timeoutMs = options.timeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS;
+  return await describeAnswers(cluster, await contact.ask(timeoutMs));
 }
 
 /** Throws `OMNIKV_UNSUPPORTED_VERSION` if too many nodes run a release that gives no status. */

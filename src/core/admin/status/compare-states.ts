@@ -46,9 +46,7 @@ export class DigestBook {
 
   #digestsAt(appliedIdx: number, format: number | 'state'): Map<number, string> {
     const name = `${appliedIdx} ${format}`;
-    const comparison = this.#comparisons.get(name) ?? { appliedIdx, digests: new Map() };
-    this.#comparisons.set(name, comparison);
-    return comparison.digests;
+    return this.#comparisons.getOrInsert(name, { appliedIdx, digests: new Map() }).digests;
   }
 }
 

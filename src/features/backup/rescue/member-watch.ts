@@ -85,13 +85,9 @@ export class MemberWatch {
 
   /** Only the first request waits for the dead hosts, so the second one returns current times. */
   async #collect(timeoutMs: number): Promise<ClusterStatus> {
-    const contact = new NodeContact(this.#cluster);
-    try {
-      await contact.ask(timeoutMs);
-      return await describeAnswers(this.#cluster, await contact.ask(timeoutMs));
-    } finally {
-      contact.close();
-    }
+    using contact = new NodeContact(this.#cluster);
+    await contact.ask(timeoutMs);
+    return await describeAnswers(this.#cluster, await contact.ask(timeoutMs));
   }
 
   /** Undefined for a node that no survivor hears. */

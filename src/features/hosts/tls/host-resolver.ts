@@ -49,8 +49,7 @@ export class HostResolver {
 
   /** Calls `done` once, and never synchronously. Returns a function that cancels the call. */
   resolve(host: string, done: (result: Resolution) => void): () => void {
-    const name = this.#names.get(host) ?? newName(host);
-    this.#names.set(host, name);
+    const name = this.#names.getOrInsertComputed(host, newName);
     const { result } = name;
     if (result !== undefined && (!(result instanceof Error) || this.#isRecent(name))) {
       let isCancelled = false;

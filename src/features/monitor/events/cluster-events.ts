@@ -243,11 +243,8 @@ function shapeEvents(
   const keyOf = (fault: LinkFault | undefined) =>
     fault === undefined || fault.isCut ? '' : faultWords(fault);
   const changed = changes.filter(({ link, was }) => keyOf(was) !== keyOf(link.fault));
-  const groups = new Map<string, LinkOverview[]>();
-  for (const { link } of changed) {
-    const key = keyOf(link.fault);
-    groups.set(key, [...(groups.get(key) ?? []), link]);
-  }
+  const changedLinks = changed.map(({ link }) => link);
+  const groups = Map.groupBy(changedLinks, ({ fault }) => keyOf(fault));
   return [...groups.values()].map((links) => {
     return { kind: 'linkFault', links: linkNames(links), fault: links[0]?.fault };
   });

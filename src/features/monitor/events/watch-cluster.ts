@@ -38,22 +38,18 @@ export async function watchCluster(
   };
   const startedMs = nowMs();
   const elapsed = () => nowMs() - startedMs;
-  const contact = new NodeContact(cluster);
-  try {
-    for (let pollAtMs = 0; ;) {
-      const askedMs = elapsed();
-      const status = await describeAnswers(cluster, await contact.poll());
-      const sample = { status, overview: fullOverviewOf(status), atMs: elapsed() };
-      onSample(sample);
-      pollAtMs = Math.max(pollAtMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));
-      if (pollAtMs >= durationMs) {
-        await pause(Math.max(durationMs - elapsed(), 0));
-        return sample;
-      }
-      await pause(pollAtMs - elapsed());
-      if (signal?.aborted === true) return sample;
+  using contact = new NodeContact(cluster);
+  for (let pollAtMs = 0; ;) {
+    const askedMs = elapsed();
+    const status = await describeAnswers(cluster, await contact.poll());
+    const sample = { status, overview: fullOverviewOf(status), atMs: elapsed() };
+    onSample(sample);
+    pollAtMs = Math.max(pollAtMs + intervalMs(), elapsed() + pauseAfter(elapsed() - askedMs));
+    if (pollAtMs >= durationMs) {
+      await pause(Math.max(durationMs - elapsed(), 0));
+      return sample;
     }
-  } finally {
-    contact.close();
+    await pause(pollAtMs - elapsed());
+    if (signal?.aborted === true) return sample;
   }
 }

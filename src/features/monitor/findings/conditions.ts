@@ -10,7 +10,6 @@ import * as leadership from './readings/leadership.ts';
 import * as links from './readings/links.ts';
 import * as members from './readings/members.ts';
 import * as reports from './readings/node-reports.ts';
-import { outdatedArchives } from './readings/outdated-archives.ts';
 import * as placement from './readings/placement.ts';
 import type { Reading } from './readings/reading.ts';
 import * as resources from './readings/resources.ts';
@@ -107,7 +106,7 @@ export const CONDITIONS = {
   archiveBehind:         { severity: 'warning',  read: archives.problem('behind'),       alerts: ['OmnikvArchiveBehind'] },
   archiveFailing:        { severity: 'warning',  read: archives.problem('failing'),      alerts: ['OmnikvArchiveFailing'] },
   archiveUnknown:        { severity: 'warning',  read: archives.problem('unknown'),      alerts: ['OmnikvNoLeader'] },
-  archiveOutdated:       { severity: 'note',     read: outdatedArchives,                 alerts: { none: 'It only takes up space.' } },
+  archiveOutdated:       { severity: 'note',     read: archives.outdatedArchives,        alerts: { none: 'It only takes up space.' } },
   // Only a restart of the nodes resets this count, so a warning would outlast the archiver that failed.
   archiverAssertionFailed: { severity: 'note',   read: archives.assertionFailed,         alerts: ['OmnikvAssertionFailed'] },
 

@@ -20,12 +20,10 @@ import { HIDDEN } from '../engine/batch/hidden-commands.ts';
 import { decodeResults, nextStepOf, resultsAt, type HeldReply } from '../engine/batch/results.ts';
 import { MAX_REDIS_ENTRY_BYTES } from '../../../core/store/kv/model/format-constants.ts';
 import type { RedisBatch } from '../../../core/store/kv/operations/redis.ts';
-import { REDIS_PART_BYTES } from '../../../core/base/limits.ts';
+import { DEFAULT_COMMAND_TIMEOUT_MS, REDIS_PART_BYTES } from '../../../core/base/limits.ts';
 import type { RequestOf } from '../../../core/store/wire/requests.ts';
 import { Client, type Request, type ResponseTo, type Sender } from '../../../core/client/client.ts';
 import type { Settle } from '../../../core/client/exchanges/exchange.ts';
-import { fetchParts } from './fetch-parts.ts';
-import { longReadOptions } from './long-read.ts';
 import type { SendOptions } from '../../../core/client/options.ts';
 
 type Results = ResponseTo<RedisBatch>;
@@ -237,4 +235,33 @@ function settleWith<T>(promise: Promise<T>, settle: Settle<T>): void {
     (value) => settle.resolve(value),
     (error: unknown) => settle.reject(error as OmnikvError),
   );
+}
+
+export interface AnswerPart {
+  readonly bytes: Uint8Array;
+  /** The id under which `redisMore` gets the next part, or 0 after the last one. */
+  readonly nextId: number;
+}
+
+/** Collects an answer to a Redis read that the leader sends in several parts. */
+export async function fetchParts(
+  first: AnswerPart,
+  fetchPart: (id: number) => Promise<AnswerPart>,
+): Promise<Uint8Array[]> {
+  const parts = [first.bytes];
+  for (let part = first; part.nextId !== 0;) {
+    part = await fetchPart(part.nextId);
+    parts.push(part.bytes);
+  }
+  return parts;
+}
+
+/**
+ * Extends the options for a read that keeps the leader busy for up to `busyMs`. The leader is silent
+ * meanwhile, and the client must not take that for a failure (G13).
+ */
+export function longReadOptions(options: SendOptions, busyMs: number): SendOptions {
+  const { deadlineMs = DEFAULT_COMMAND_TIMEOUT_MS, attemptMs } = options;
+  const extended = { ...options, deadlineMs: deadlineMs + busyMs, busyMs };
+  return attemptMs === undefined ? extended : { ...extended, attemptMs: attemptMs + busyMs };
 }

@@ -9,10 +9,9 @@ import type { DashboardUpdate } from '../state/api-types.ts';
 import type { Server } from '../state/server.ts';
 import { usePolled } from '../state/use-polled.ts';
 import { Chart, type ChartProps } from './chart.tsx';
-import { ClientsCard } from './clients-card.tsx';
+import { ClientsCard, BackupCard, GatewaysCard, ZonesCard } from './status-cards.tsx';
 import { QueuesCard } from './queues-card.tsx';
 import { SlowLogCard } from './slow-log-card.tsx';
-import { BackupCard, GatewaysCard, ZonesCard } from './status-cards.tsx';
 
 interface OverviewProps {
   readonly server: Server;

@@ -10,8 +10,7 @@
 import { Buffer } from 'node:buffer';
 
 import type { SendOptions } from '../../../../core/client/index.ts';
-import { ChangingBatch } from '../../client/large-batches.ts';
-import { longReadOptions } from '../../client/long-read.ts';
+import { ChangingBatch, longReadOptions } from '../../client/large-batches.ts';
 import { ByteReader } from '../../../../core/base/codec/byte-reader.ts';
 import { DecodeFailure } from '../../../../core/base/codec/decode-failure.ts';
 import { OmnikvError } from '../../../../core/base/errors.ts';

@@ -1,6 +1,6 @@
 /** Fetches the parts of large replies, in bounded memory (G2). */
 
-import { fetchParts, type AnswerPart } from '../../client/fetch-parts.ts';
+import { fetchParts, type AnswerPart } from '../../client/large-batches.ts';
 import { OmnikvError } from '../../../../core/base/errors.ts';
 import { MAX_REDIS_REPLY_BYTES, REDIS_PARTIAL_REPLY_BYTES } from '../../../../core/base/limits.ts';
 import { memoryAdvice } from '../model/memory-limits.ts';
