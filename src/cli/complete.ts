@@ -21,8 +21,7 @@ import {
 import { packagePath } from '../core/base/package-path.ts';
 import { splitLine } from './syntax/line-syntax.ts';
 import { scanKey } from './terminal/render-value.ts';
-import { givenDirectory, givenUrl } from './base/arguments.ts';
-import { withoutAlias } from './base/alias.ts';
+import { givenDirectory, givenUrl, withoutAlias } from './base/arguments.ts';
 import { looksLikeTtl } from './base/units.ts';
 import { CLUSTER_FEATURES } from '../features/cluster.ts';
 

@@ -121,7 +121,7 @@ export default class Start extends ClusterCommand {
     const steps: (StartSteps & { readonly word: string | undefined })[] = [];
     for (const { start, companion } of COMMAND_FEATURES)
       steps.push({ ...(await start?.begin(flags, context)), word: companion?.word });
-    const turnedOn = steps.flatMap(({ turnsOn }) => turnsOn ?? []);
+    const turnedOn = steps.flatMap(({ turnsOn, word }) => (turnsOn && word ? word : []));
     const named = flags.foreground ? nodes : namedProcesses(COMPANIONS, context, nodes, turnedOn);
     const choice = chooseProcesses(COMPANIONS, context, named, turnedOn);
     const companions: CompanionStart[] = [];

@@ -4,7 +4,6 @@
  * Arguments after `--` are never changed, because a key or a value there may look like a flag.
  */
 
-import { withoutAlias } from './alias.ts';
 import { OmnikvError } from '../../core/base/errors.ts';
 
 /**
@@ -68,4 +67,9 @@ function valueOf(flag: string, argv: readonly string[]): string | undefined {
 function beforeDashes(argv: readonly string[]): readonly string[] {
   const dashes = argv.indexOf('--');
   return dashes === -1 ? argv : argv.slice(0, dashes);
+}
+
+/** `txn` is short for `transaction`. */
+export function withoutAlias(argv: readonly string[]): readonly string[] {
+  return argv[0] === 'txn' ? ['transaction', ...argv.slice(1)] : argv;
 }

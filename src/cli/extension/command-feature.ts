@@ -175,8 +175,8 @@ export interface StartContext extends ProcessContext {
 }
 
 export interface StartSteps {
-  /** The word of the companion that the flags turn on, even if the directory does not have it yet. */
-  readonly turnsOn?: string | undefined;
+  /** Whether the flags turn the feature's companion on, which the directory may not have yet. */
+  readonly turnsOn?: boolean;
   /** Plans the start of the feature's companion, and starts nothing. */
   readonly plan?: (choice: Choice) => CompanionStart | Promise<CompanionStart>;
   /** Throws before any node starts, if another program's file has a name that the feature needs. */

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { drawCluster } from '../../../src/cli/views/draw-cluster.ts';
-import { roundTripTable } from '../../../src/cli/views/render-placement.ts';
+import { roundTripTable } from '../../../src/features/monitor/cli/render-status.ts';
 import { zonesOf } from '../../../src/core/base/zones.ts';
 import { findingsOf } from '../../../src/features/monitor/findings/findings.ts';
 import { statusToJson } from '../../../src/features/monitor/findings/status-json.ts';

@@ -24,7 +24,7 @@ export function startSteps(
   context: StartContext,
 ): StartSteps {
   return {
-    ...(flags.backup !== undefined && { turnsOn: 'backup', requireNames: requireBackupNames }),
+    ...(flags.backup !== undefined && { turnsOn: true, requireNames: requireBackupNames }),
     plan: async (choice) =>
       planStart(context, {
         flags: await backupOfFlags(flags),

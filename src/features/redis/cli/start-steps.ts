@@ -23,7 +23,7 @@ export function startSteps(
   if (flags.redis === undefined) return { plan: (choice) => planStart(context, choice) };
   const wanted = wantedPortOf(flags);
   return {
-    turnsOn: 'redis',
+    turnsOn: true,
     plan: () => planStart(context, 'named', wanted),
     requireNames: requireGatewayNames,
   };
