@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 
-import { LOGIN_UID_FILE } from './linux/proc-files.ts';
+import { LOGIN_UID_FILE } from './linux/process-facts.ts';
 import { systemKind } from './system.ts';
 
 /** The login uid of a process that belongs to no session, such as a service. */

@@ -24,7 +24,7 @@ import {
   readMountPoints,
   readOomKillCount,
   readOpenFileLimit,
-} from './linux/proc-files.ts';
+} from './linux/process-facts.ts';
 import { closeInheritedFiles, inheritableFiles } from './linux/inherited-files.ts';
 import { NodeLargeFiles } from './linux/large-files.ts';
 import { networkDiskOf } from './linux/network-disk.ts';

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 
 import type { SupervisedAudience, Supervision } from '../advice/index.ts';
-import { readContainerId, readServiceUnit } from './linux/proc-files.ts';
+import { readContainerId, readServiceUnit } from './linux/process-facts.ts';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {
   const { KUBERNETES_SERVICE_HOST, NOTIFY_SOCKET, INVOCATION_ID } = process.env;
