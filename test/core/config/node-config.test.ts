@@ -37,7 +37,7 @@ function load(): NodeConfig {
   return loadNodeConfig({ fileSystem, features, layout, pid: 2 });
 }
 
-const fieldsOf = (config: OmniPaxosConfig): OmniPaxosConfig => Object.assign({}, config);
+const fieldsOf = (config: NodeConfig['omniPaxos']) => Object.assign({}, config);
 
 const rendered = () => renderNodeFile({ fileSystem, features, pid: 2, pids: [1, 2, 3] });
 
