@@ -40,7 +40,10 @@ function badgeOf(status: ClusterStatus): string {
     startedAtEpochMs: 0,
     readPast: () => ({ nowEpochMs: 0, events: [] }),
   });
-  return healthOf(updates.next({ status, overview: fullOverviewOf(status), atMs: 0 }));
+  return healthOf({
+    ...updates.next({ status, overview: fullOverviewOf(status), atMs: 0 }),
+    writers: [],
+  });
 }
 
 describe('the table of conditions', () => {

@@ -6,7 +6,7 @@ import { busyClientLines } from '../../../../src/features/monitor/cli/draw-busy-
 import type { ClientTraffic } from '../../../../src/core/store/wire/client-traffic.ts';
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
 import { busyClientsOf } from '../../../../src/features/redis/admin/busy-clients.ts';
-import type { ClusterOverview } from '../../../../src/core/admin/status/cluster-overview.ts';
+import type { FullOverview } from '../../../../src/features/monitor/findings/full-overview.ts';
 import { Client, type Request } from '../../../../src/core/client/client.ts';
 import { TrafficReports } from '../../../../src/features/redis/node/traffic-reports.ts';
 import { withTraffic } from '../../../../src/features/redis/gateway/process/report-sinks.ts';
@@ -85,7 +85,7 @@ it('top shows the busiest connection of all gateways, but no key to a restricted
   }
   const lineFor = (credential?: string) => {
     const busyClients = busyClientsOf([{ status: { clientTraffic: node.list(credential) } }]);
-    return busyClientLines({ busyClients } as unknown as ClusterOverview, {
+    return busyClientLines({ busyClients } as unknown as FullOverview, {
       columns: 120,
       rows: 3,
     })[2];
@@ -154,7 +154,7 @@ it('top cuts long names to the screen, and prints no control character', () => {
     traffic('\u001b[2J\n', 3),
     traffic('', 1),
   ].map((client) => ({ ...client, label: client.name }));
-  const picture = { busyClients } as unknown as ClusterOverview;
+  const picture = { busyClients } as unknown as FullOverview;
   const lines = busyClientLines(picture, { columns: 80, rows: 4 });
   expect(lines.slice(1).map(({ length }) => length)).toEqual([80, 80, 80]);
   expect(lines[2]).toMatch(/^x+… {2}shop {2}app +- +1 +12000 /);
