@@ -10,7 +10,7 @@ import type { NodeState } from '../../src/core/admin/nodes/managed-cluster.ts';
 import {
   fullOverviewOf,
   type FullOverview,
-} from '../../src/features/monitor/findings/full-overview.ts';
+} from '../../src/features/monitor/findings/readings/full-overview.ts';
 import {
   CUT,
   NO_FAULT,

@@ -1,7 +1,7 @@
 /** The table of the busiest Redis clients in `omnikv top`. */
 
 import { formatByteRate, formatConnection, printableLine } from '../../../core/base/text.ts';
-import type { FullOverview } from '../findings/full-overview.ts';
+import type { FullOverview } from '../findings/readings/full-overview.ts';
 
 const HEADINGS = [
   'busiest clients',

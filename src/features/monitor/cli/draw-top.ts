@@ -7,7 +7,7 @@
  */
 
 import { decidedPerSecond } from '../events/cluster-events.ts';
-import type { FullOverview } from '../findings/full-overview.ts';
+import type { FullOverview } from '../findings/readings/full-overview.ts';
 import { describeGateway } from '../../redis/admin/gateway-overview.ts';
 import { counted } from '../../../cli/terminal/counted.ts';
 import { AGO_INDENT, agoLine, type TimedLine } from './event-lines.ts';

@@ -4,7 +4,7 @@ import { formatDuration, printableLine } from '../../../core/base/text.ts';
 import type { ClusterEvent, LeaderChangeReason } from './cluster-events.ts';
 import { faultWords } from './describe-fault.ts';
 import { inBallot, nodeList } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
-import { describeRecovery, describeSymptom } from '../findings/describe-symptoms.ts';
+import { describeRecovery, describeSymptom } from '../findings/readings/describe-symptoms.ts';
 import type { PastEvent } from './past-events.ts';
 import { linkNames } from '../../../core/admin/diagnosis/diagnosis.ts';
 

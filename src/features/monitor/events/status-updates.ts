@@ -11,7 +11,7 @@ import { archiveErrors } from '../../backup/admin/archive-health.ts';
 import { backupNotes } from '../../backup/admin/backup-overview.ts';
 import { decidedPerSecond, eventsBetween, NO_HISTORY, historyAfter } from './cluster-events.ts';
 import type { ClusterEvent } from './cluster-events.ts';
-import type { FullOverview } from '../findings/full-overview.ts';
+import type { FullOverview } from '../findings/readings/full-overview.ts';
 import { describeEvent } from './describe-events.ts';
 import type { PastEvents } from './past-events.ts';
 import { diagnose } from '../../../core/admin/diagnosis/diagnosis.ts';

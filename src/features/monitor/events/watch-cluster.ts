@@ -4,7 +4,7 @@
  */
 
 import { nowMs, sleep } from '../../../core/base/platform/node/real-time.ts';
-import { fullOverviewOf, type FullOverview } from '../findings/full-overview.ts';
+import { fullOverviewOf, type FullOverview } from '../findings/readings/full-overview.ts';
 import { describeAnswers, type ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
 import { NodeContact, pauseAfter } from '../../../core/admin/nodes/node-contact.ts';
 import type { ManagedCluster } from '../../../core/admin/nodes/managed-cluster.ts';

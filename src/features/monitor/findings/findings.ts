@@ -8,7 +8,7 @@ import { OmnikvError } from '../../../core/base/errors.ts';
 import { describeDiagnosis } from '../../../core/admin/diagnosis/describe-diagnosis.ts';
 import { diagnose, spareNodes } from '../../../core/admin/diagnosis/diagnosis.ts';
 import { nodeIn, quorumSize } from '../../../core/admin/status/cluster-overview.ts';
-import { fullOverviewOf, type FullOverview } from './full-overview.ts';
+import { fullOverviewOf, type FullOverview } from './readings/full-overview.ts';
 import type {
   ClusterHealth,
   ClusterStatus,

@@ -6,7 +6,7 @@ import type { NodeDiskFault } from '../../../core/store/wire/disk-fault.ts';
 import type { NodeFailure } from '../../../core/admin/nodes/managed-cluster.ts';
 import { archiveOf } from '../../../core/admin/status/companion-reports.ts';
 import { backupOf, undoableFlushOf } from '../../backup/admin/backup-overview.ts';
-import { fullOverviewOf } from './full-overview.ts';
+import { fullOverviewOf } from './readings/full-overview.ts';
 import type { ClusterStatus, NodeView } from '../../../core/admin/status/cluster-status.ts';
 import { gatewaysOf, gatewayToJson } from '../../redis/admin/gateway-overview.ts';
 import { isStale } from '../../../core/admin/status/staleness.ts';

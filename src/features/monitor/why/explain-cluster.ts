@@ -7,7 +7,7 @@
 import { sickNodesOf } from '../../../core/admin/status/cluster-overview.ts';
 import type { UndoableFlush } from '../../../core/store/wire/node-status.ts';
 import { undoableFlushOf } from '../../backup/admin/backup-overview.ts';
-import { fullOverviewOf, type FullOverview } from '../findings/full-overview.ts';
+import { fullOverviewOf, type FullOverview } from '../findings/readings/full-overview.ts';
 import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';
 import {
   collectOverview,

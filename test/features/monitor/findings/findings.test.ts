@@ -16,7 +16,7 @@ import { explainStatus } from '../../../../src/features/monitor/why/explain-clus
 import { findingsOf } from '../../../../src/features/monitor/findings/findings.ts';
 import { sentenceOn, statusToJson } from '../../../../src/features/monitor/findings/status-json.ts';
 import type { ClusterStatus, ManagedCluster } from '../../../../src/core/admin/index.ts';
-import { fullOverviewOf } from '../../../../src/features/monitor/findings/full-overview.ts';
+import { fullOverviewOf } from '../../../../src/features/monitor/findings/readings/full-overview.ts';
 import { describeAnswers } from '../../../../src/core/admin/status/cluster-status.ts';
 import { StatusUpdates } from '../../../../src/features/monitor/events/status-updates.ts';
 import { Prng } from '../../../../src/lab/simulator/base/prng.ts';

@@ -6,7 +6,7 @@ import { busyClientLines } from '../../../../src/features/monitor/cli/draw-busy-
 import type { ClientTraffic } from '../../../../src/core/store/wire/client-traffic.ts';
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
 import { busyClientsOf } from '../../../../src/features/redis/admin/busy-clients.ts';
-import type { FullOverview } from '../../../../src/features/monitor/findings/full-overview.ts';
+import type { FullOverview } from '../../../../src/features/monitor/findings/readings/full-overview.ts';
 import { Client, type Request } from '../../../../src/core/client/client.ts';
 import { TrafficReports } from '../../../../src/features/redis/node/traffic-reports.ts';
 import { withTraffic } from '../../../../src/features/redis/gateway/process/report-sinks.ts';

@@ -3,7 +3,7 @@
 import type { Advice } from '../../../../core/base/advice/index.ts';
 import { nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
 import type { Diagnosis } from '../../../../core/admin/diagnosis/diagnosis.ts';
-import type { FullOverview } from '../full-overview.ts';
+import type { FullOverview } from './full-overview.ts';
 import type { NodeOverview } from '../../../../core/admin/status/cluster-overview.ts';
 import type { ClusterStatus } from '../../../../core/admin/status/cluster-status.ts';
 

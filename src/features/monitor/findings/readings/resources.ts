@@ -3,7 +3,7 @@
 import { advice, omnikv } from '../../../../core/base/advice/index.ts';
 import { formatBytes } from '../../../../core/base/text.ts';
 import { formatDiskSpace, nodeList } from '../../../../core/admin/diagnosis/describe-diagnosis.ts';
-import { adviceOn, describeSymptom } from '../describe-symptoms.ts';
+import { adviceOn, describeSymptom } from './describe-symptoms.ts';
 import { sickNodesOf, type NodeOverview } from '../../../../core/admin/status/cluster-overview.ts';
 import { quotaProblem, quotaShareOf, storeOf } from '../../../../core/admin/status/store-usage.ts';
 import { isStalled, type NodeSymptom } from '../../../../core/admin/status/symptoms.ts';

@@ -1,7 +1,7 @@
 /** The wording for sick nodes, and the advice. */
 
-import { formatDuration } from '../../../core/base/text.ts';
-import type { SickNode } from '../../../core/admin/status/symptoms.ts';
+import { formatDuration } from '../../../../core/base/text.ts';
+import type { SickNode } from '../../../../core/admin/status/symptoms.ts';
 
 export function describeSymptom(sick: SickNode): string {
   const node = `node ${sick.pid}`;
