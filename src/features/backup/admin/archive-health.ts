@@ -1,7 +1,7 @@
 /** What the nodes know about the cluster's archives. They never affect the health of the cluster. */
 
 import { ARCHIVE_WARNING_MS } from '../../../core/base/limits.ts';
-import { splitRemedies } from '../../../core/base/remedies.ts';
+import { splitRemedies } from '../archive/model/remedies.ts';
 import { formatBytes, formatDuration, printable } from '../../../core/base/text.ts';
 import type { ArchiveStatus, ReportedArchive } from '../../../core/store/wire/node-status.ts';
 import type { ClusterStatus } from '../../../core/admin/status/cluster-status.ts';

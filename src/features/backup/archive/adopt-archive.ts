@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { errorIdOf, OmnikvError } from '../../../core/base/errors.ts';
 import { LastReason } from '../../../core/base/last-reason.ts';
-import { reasonWithRemedies } from '../../../core/base/remedies.ts';
+import { reasonWithRemedies } from './model/remedies.ts';
 import type { ClusterLocation } from '../../../core/cluster/directory/cluster-handle.ts';
 import { continueArchive } from './continue-archive.ts';
 import { hasArchive } from './successor-places.ts';

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { OmnikvError, reasonOf } from '../../../core/base/errors.ts';
 import { RUN_FILE_CHECK_MS } from '../../../core/base/limits.ts';
-import { withRemedies } from '../../../core/base/remedies.ts';
+import { withRemedies } from '../archive/model/remedies.ts';
 import { machine } from '../../../core/base/platform/machine.ts';
 import { epochMs } from '../../../core/base/platform/node/real-time.ts';
 import type { SupervisedStart } from '../cluster/archiver-supervisor.ts';

@@ -12,7 +12,7 @@ import {
   type Companion,
 } from '../../../core/base/companion.ts';
 import { parseJson } from '../../../core/base/json.ts';
-import { withRemedies } from '../../../core/base/remedies.ts';
+import { withRemedies } from '../archive/model/remedies.ts';
 import type { ClusterLayout } from '../../../core/config/cluster-layout.ts';
 import { FAILURE_FILE, PROCESS } from '../../../core/config/run-file.ts';
 import { machine } from '../../../core/base/platform/machine.ts';

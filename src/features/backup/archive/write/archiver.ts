@@ -7,7 +7,7 @@
 
 import { assertRule, type AssertionError } from '../../../../core/base/assert.ts';
 import { errorIdOf, OmnikvError, reasonOf, type ErrorId } from '../../../../core/base/errors.ts';
-import { reasonWithRemedies } from '../../../../core/base/remedies.ts';
+import { reasonWithRemedies } from '../model/remedies.ts';
 import { LOG_PAGE_BYTES, MAX_REPORTED_HISTORIES } from '../../../../core/base/limits.ts';
 import { formatBytes } from '../../../../core/base/text.ts';
 import type { ArchiveReport } from '../../../../core/store/wire/client-messages.ts';

@@ -6,7 +6,7 @@
  */
 
 import { errorIdOf } from '../../../../core/base/errors.ts';
-import { reasonWithRemedies } from '../../../../core/base/remedies.ts';
+import { reasonWithRemedies } from '../model/remedies.ts';
 import { failureOf } from '../../object-store/store.ts';
 import { byPlace, formatTime, objectsOf } from '../model/contents.ts';
 import type { ArchiveObject, SnapshotObject } from '../model/names.ts';

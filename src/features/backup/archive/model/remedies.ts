@@ -1,6 +1,6 @@
 /** Keeps the remedies of an error where only one string travels, as in a report, a metric or a log line. */
 
-import { OmnikvError, reasonOf } from './errors.ts';
+import { OmnikvError, reasonOf } from '../../../../core/base/errors.ts';
 
 const SEPARATOR = '; try: ';
 
