@@ -29,7 +29,7 @@ const PROGRAM_PAGES = [
   'docs/embed/state-machines.md',
   'docs/embed/operating-machines.md',
   'src/core/api/README.md',
-  'src/features/machine/README.md',
+  'src/features/machine/DETAILS.md',
 ];
 
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
