@@ -3,7 +3,7 @@
  * exist.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { OLDEST_SUPPORTED_RELEASE } from '../../src/core/base/releases.ts';
@@ -56,6 +56,10 @@ it.each([
   'CONTRIBUTING.md',
   'src/EXTENDING.md',
   'src/README.md',
+  'src/lab/README.md',
+  ...readdirSync(join(ROOT, 'src/features'))
+    .filter((name) => !name.endsWith('.ts'))
+    .map((name) => `src/features/${name}/README.md`),
   'scripts/release/README.md',
   'test/README.md',
 ])('%s names only files that exist', (document) => {
