@@ -25,7 +25,11 @@ import {
 } from '../features/transfer/cli/import-flags.ts';
 import { keyFileFlag, keyOf } from '../features/backup/cli/key-file-flag.ts';
 import { usageError } from '../cli/base/to-omnikv-error.ts';
-import { BatchCommand, batchFlags, type BatchFlags } from '../features/transfer/cli/batch-command.ts';
+import {
+  BatchCommand,
+  batchFlags,
+  type BatchFlags,
+} from '../features/transfer/cli/batch-command.ts';
 import { runComparison } from '../features/transfer/cli/compare-command.ts';
 import { parseImportLine, ReplacedByLines } from '../features/transfer/cli/import-lines.ts';
 import { openSource, type SourceContext } from '../features/transfer/cli/import-sources.ts';

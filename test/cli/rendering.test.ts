@@ -16,7 +16,11 @@ import { LogTail } from '../../src/cli/views/log-tail.ts';
 import { runStep } from '../../src/cli/terminal/progress.ts';
 import { logLineToText, parseLogLine, sortByTime } from '../../src/cli/views/render-log-line.ts';
 import { renderRecover, renderStop } from '../../src/cli/views/render-report.ts';
-import { detailTable, healthError, statusNotes } from '../../src/features/monitor/cli/render-status.ts';
+import {
+  detailTable,
+  healthError,
+  statusNotes,
+} from '../../src/features/monitor/cli/render-status.ts';
 import { toOmnikvError } from '../../src/cli/base/to-omnikv-error.ts';
 import type { InspectedItem } from '../../src/core/log/storage/index.ts';
 import { toFailure } from '../../src/core/node/server/fatal.ts';

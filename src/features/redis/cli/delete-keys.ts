@@ -6,7 +6,13 @@
  */
 
 import { advice, omnikv } from '../../../core/base/advice/index.ts';
-import { checkKey, expectReply, scanAll, scanPages, type Client } from '../../../core/client/index.ts';
+import {
+  checkKey,
+  expectReply,
+  scanAll,
+  scanPages,
+  type Client,
+} from '../../../core/client/index.ts';
 import { bytesOfText, type ByteString } from '../../../core/base/codec/byte-string.ts';
 import { nativeKeyOf } from '../../../core/store/kv/redis/native-keys.ts';
 import {

@@ -1,7 +1,11 @@
 /** Deleting more keys than fit in one request, and the error when that fails partway. */
 
 import { describe, expect, it } from 'vitest';
-import { deleteKeys, keysWithPrefix, readKeys } from '../../../../src/features/redis/cli/delete-keys.ts';
+import {
+  deleteKeys,
+  keysWithPrefix,
+  readKeys,
+} from '../../../../src/features/redis/cli/delete-keys.ts';
 import type { Client, Request } from '../../../../src/core/client/client.ts';
 import { UnknownOutcomeError } from '../../../../src/core/base/errors.ts';
 import { MAX_KEY_BYTES, MAX_KEYS_PER_DELETE } from '../../../../src/core/base/limits.ts';

@@ -74,7 +74,10 @@ export class SnapshotKeeper implements SnapshotStore {
       syncLog,
       failed,
       removeSnapshotsBefore: (snapshotIdx) =>
-        this.#files.removeBefore(snapshotIdx, (idx) => options.retention?.adoptSnapshot(idx) ?? false),
+        this.#files.removeBefore(
+          snapshotIdx,
+          (idx) => options.retention?.adoptSnapshot(idx) ?? false,
+        ),
     });
   }
 
