@@ -5,7 +5,7 @@
  * `get` loads the whole list, so an entry defines only flags, and imports its steps when they are needed.
  */
 
-import type { FlagInput, InferredFlags } from '@oclif/core/interfaces';
+import type { InferredFlags } from '@oclif/core/interfaces';
 
 import type { Advice } from '../../core/base/advice/index.ts';
 import type { OmnikvError } from '../../core/base/errors.ts';
@@ -36,12 +36,12 @@ export interface CommandFeature {
 }
 
 interface CommandPart<Context, Result> {
-  readonly flags: FlagInput;
+  readonly flags: object;
   readonly begin: (flags: object, context: Context) => Promise<Result>;
 }
 
 /** Gives `begin` the types of the flags, which a command parses without knowing them. */
-export function withFlags<Flags extends FlagInput, Context, Result>(
+export function withFlags<Flags extends object, Context, Result>(
   flags: Flags,
   begin: (flags: InferredFlags<Flags>, context: Context) => Promise<Result>,
 ): CommandPart<Context, Result> {
