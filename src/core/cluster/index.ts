@@ -22,7 +22,6 @@ export {
   isRemote,
   localDirectoryOf,
   locateCluster,
-  placeAt,
   withResolvedLinks,
 } from './directory/find-cluster.ts';
 export type {

@@ -1,14 +1,8 @@
 /** The entry point of the certificates module, which creates, stores and reads keys. */
 
-export {
-  AuthorityDirectory,
-  isRotationFile,
-  readText,
-  replaceText,
-} from './authority-directory.ts';
+export { AuthorityDirectory, readText, replaceText } from './authority-directory.ts';
 export {
   describeAuthority,
-  describeCertificates,
   isAdoptedKey,
   isOwnAuthority,
   issuerOf,
@@ -18,7 +12,6 @@ export {
   createKeyFile,
   ensureAuthority,
   ensureNodeCredentials,
-  installAuthority,
   parseAuthority,
   readAuthority,
   readNodeCredentials,
