@@ -7,7 +7,7 @@ export class Place {
   /** Undefined for the holder of the state. */
   readonly parent: Place | undefined;
   /** The key in the parent, which is a `Place` if it is an object. For `key`, a position. */
-  readonly key: unknown | undefined;
+  readonly key: unknown;
   readonly code: 'at' | 'key';
   /** The object's number in the patch, once it has one. */
   number: number | undefined;
