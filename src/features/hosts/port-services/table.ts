@@ -2,7 +2,7 @@
  * The services of a node's port. Each carries one request and one response on a connection of its
  * own, so it can serve a caller that has no other right.
  *
- * To add a service, add its row, implement its `Handler`, and offer that in `server-node.ts`. The
+ * To add a service, add its row, implement its `Handler`, and offer that in `hosts-part.ts`. The
  * compiler then asks for its examples in `test/fuzz/port-services.ts`.
  */
 
