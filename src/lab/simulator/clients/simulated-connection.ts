@@ -1,6 +1,6 @@
 /**
  * One connection between a simulated client and a node. It carries real frames, delayed but in
- * order, like `transport/simulated-connection.ts` without sockets.
+ * order, like `transport/client-connection.ts` without sockets.
  *
  * When a node dies, the responses that it had sent arrive before the close. A node that is stopped
  * (SIGSTOP) still accepts connections, as its kernel would, but does not respond (N4). A connection
