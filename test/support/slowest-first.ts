@@ -5,8 +5,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * runs for minutes would start last and leave the other workers idle.
  */
 const SLOW = [
-  /\/test\/(bugbank|crash|tools\/simulator)\//,
-  /\/(cluster\/nodes|compat\/programs|redis-gateway\/faults|system\/the-job|wire\/requests\.e2e)\./,
+  /\/test\/(bugbank|crash|lab\/simulator)\//,
+  /\/(cluster\/nodes|compat\/programs|gateway\/faults|system\/the-job|wire\/requests\.e2e)\./,
   /\/replicate\.system\./,
   /\/test\/e2e\/(examples|guides|hosts|members|packaging|page|test-runners|testing|upgrade)\./,
 ];
