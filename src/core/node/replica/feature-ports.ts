@@ -49,7 +49,7 @@ export interface ReplicaContext {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tickMs: number | undefined;
-  /** A number that is far from those of other nodes, and of this node's earlier runs. */
+  /** The first id to use. It is far from the ids of other nodes, and of this node's earlier runs. */
   readonly firstId: number;
   /** The peers to which this node has a link. */
   readonly connected: ReadonlySet<number>;

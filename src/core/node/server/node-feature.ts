@@ -101,7 +101,7 @@ export interface NodeContext extends NodeSetup {
   readonly metrics: (seesAll: boolean) => Promise<string>;
 }
 
-/** Who asks for the status, and what the node can tell. */
+/** The client that requests the status, and whether the state is complete. */
 export interface StatusView {
   /** False for a credential with a prefix, which must learn nothing of other keys or clients. */
   readonly seesAll: boolean;
