@@ -1,7 +1,4 @@
-/**
- * The test projects, split by the resources that they use. Projects run one after another, so that
- * CPU-bound tests never starve a real cluster. test/README.md says where a test belongs.
- */
+/** The test projects. A file's name selects its project; test/README.md says where a test belongs. */
 
 import { realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,26 +7,8 @@ import { defaultExclude, defineConfig } from 'vitest/config';
 import { IS_LINUX } from './scripts/support/processes.js';
 import { bugBankPlugin } from './test/bugbank/mutant-plugin.ts';
 import { bindImports } from './test/support/bind-imports.ts';
-import { SLOW_PURE, SLOW_SYSTEM } from './test/support/slow-files.ts';
 import { SlowestFirst } from './test/support/slowest-first.ts';
 import { IS_WHOLE_SWEEP } from './test/support/sweep.ts';
-
-const SYSTEM = ['test/system/**/*.test.ts', 'test/**/*.system.test.{ts,js}'];
-const E2E = ['test/e2e/**/*.test.ts', 'test/**/*.e2e.test.ts'];
-const LONG = ['test/long/**/*.test.ts'];
-/** These files run a second time, with the adapters for systems other than Linux. */
-const PORTABLE = IS_WHOLE_SWEEP
-  ? [
-      'test/core/{cluster,base/platform}/**/*.system.test.ts',
-      'test/system/server.test.ts',
-      'test/e2e/{shared-folder,vanished}.test.ts',
-    ]
-  : [
-      'test/core/cluster/{cli-lock,discard-cluster,nodes,pause,socket-directory}.system.test.ts',
-      'test/system/server.test.ts',
-    ];
-/** This folder is a package of its own, which `npm ci` does not install. */
-const REDIS_CLIENTS = 'test/redis-clients';
 
 /** Real clusters spend much of their time waiting for disks and timers. */
 const CLUSTER_WORKERS = 3;
@@ -59,14 +38,16 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 // behind a symbolic link, and its path takes half of the length that a socket may have.
 process.env.TMPDIR = realpathSync(IS_LINUX ? tmpdir() : '/tmp');
 
-const globalSetup = ['test/support/build-dist.ts'];
-
 const WITH_PROCESSES = {
   execArgv: [LESS_INLINING],
-  globalSetup,
+  globalSetup: ['test/support/build-dist.ts'],
   maxWorkers: CLUSTER_WORKERS,
   sequence: { groupOrder: 1 },
 };
+
+const LONG = 'test/long/**';
+
+const named = (kind: string): string[] => [`test/**/*.${kind}.test.{ts,js}`];
 
 export default defineConfig({
   plugins: [bugBankPlugin(import.meta.dirname), bindImports],
@@ -92,65 +73,21 @@ export default defineConfig({
     },
     projects: [
       {
-        extends: true,
-        test: {
-          name: 'pure',
-          include: ['test/**/*.test.{ts,js}'],
-          exclude: [...SLOW_PURE, ...SYSTEM, ...E2E, ...LONG, `${REDIS_CLIENTS}/**`],
-          ...IN_PROCESS,
-        },
+        name: 'pure',
+        include: ['test/**/*.test.{ts,js}'],
+        exclude: [...named('{slow,system,e2e}'), LONG],
+        ...IN_PROCESS,
       },
+      { name: 'slow', include: named('slow'), ...IN_PROCESS },
+      { name: 'system', include: named('system'), ...WITH_PROCESSES },
+      { name: 'e2e', include: named('e2e'), ...WITH_PROCESSES },
       {
-        extends: true,
-        test: { name: 'slow', include: SLOW_PURE, exclude: [...SYSTEM, ...E2E], ...IN_PROCESS },
+        name: 'long',
+        include: [`${LONG}/*.test.ts`],
+        globalSetup: WITH_PROCESSES.globalSetup,
+        maxWorkers: 1,
+        sequence: { groupOrder: 2 },
       },
-      {
-        extends: true,
-        test: { name: 'system', include: SYSTEM, exclude: SLOW_SYSTEM, ...WITH_PROCESSES },
-      },
-      { extends: true, test: { name: 'slow-system', include: SLOW_SYSTEM, ...WITH_PROCESSES } },
-      {
-        extends: true,
-        test: {
-          name: 'e2e',
-          include: E2E,
-          execArgv: [LESS_INLINING],
-          globalSetup,
-          maxWorkers: CLUSTER_WORKERS,
-          sequence: { groupOrder: 2 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'portable',
-          include: PORTABLE,
-          env: { OMNIKV_PLATFORM: 'portable' },
-          globalSetup,
-          maxWorkers: CLUSTER_WORKERS,
-          sequence: { groupOrder: 3 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'redis-clients',
-          include: [`${REDIS_CLIENTS}/*.test.js`],
-          globalSetup,
-          maxWorkers: 1,
-          sequence: { groupOrder: 4 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'long',
-          include: LONG,
-          globalSetup,
-          maxWorkers: 1,
-          sequence: { groupOrder: 4 },
-        },
-      },
-    ],
+    ].map((test) => ({ extends: true, test })),
   },
 });

@@ -1,5 +1,5 @@
 /**
- * Builds only the commands and the node. test/e2e/without-features.test.ts runs this in a copy of the
+ * Builds only the commands and the node. test/core/cluster/without-features.e2e.test.ts runs this in a copy of the
  * source that has no features.
  */
 

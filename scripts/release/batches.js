@@ -1,13 +1,11 @@
 /** Groups test files into runs of Vitest, and decides what a run has shown about each file. */
 
-/** These projects run one file at a time anyway. */
-const SEQUENTIAL = ['long', 'redis-clients'];
+/** At their whole size, these files need the machine for themselves. */
+const SLOW = /^test\/(long|redis-clients)\//;
 
 /** A command or a slow file is a batch of its own, so that an interruption loses only its result. */
 export function batchesOf(tests) {
-  const alone = tests.filter(
-    ({ project }) => project === undefined || SEQUENTIAL.includes(project),
-  );
+  const alone = tests.filter(({ project, file }) => project === undefined || SLOW.test(file));
   const together = tests.filter((test) => !alone.includes(test));
   return [together, ...alone.map((test) => [test])].filter((batch) => batch.length > 0);
 }

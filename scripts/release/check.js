@@ -34,7 +34,7 @@ const UNAVAILABLE = 69;
 const INTERRUPTED = 130;
 const FLAGS = ['--again', '--list', '--record'];
 /** The projects whose tests may load the libraries in test/redis-clients/. */
-const USE_LIBRARIES = ['e2e', 'long', 'redis-clients', 'portable'];
+const USE_LIBRARIES = ['e2e', 'long'];
 const REPORTERS = ['default', 'json', inRoot('scripts/release/end-reporter.js')];
 const CONTAINED = inRoot('scripts/release/contained.js');
 let isInterrupted = false;
@@ -84,6 +84,7 @@ async function runVitest(part, batch, path, isShort) {
   const env = {
     PATH: path,
     OMNIKV_SWEEPS: PARTS[part].sweeps,
+    OMNIKV_PLATFORM: PARTS[part].platform,
     OMNIKV_SHORT_TURN: isShort ? String(recordedReleases('.').length) : '',
     OMNIKV_PROPERTY_SEED: '1',
     OMNIKV_END_REPORT: endReport,

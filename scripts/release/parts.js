@@ -38,7 +38,7 @@ const SWEEPS = {
   simulator: { pattern: /^(lab\/simulator\/|long\/bugbank)/, programs: [] },
   backups: {
     pattern:
-      /^(long\/.*(archive|backup|s3|undo|rescue|drill|import|transfer)|features\/backup\/archive|e2e\/backup)/,
+      /^(long\/.*(archive|backup|s3|undo|rescue|drill|import|transfer)|features\/backup\/(archive\/|.*\.e2e))/,
     programs: ['redis-server', 'weed', 'aws', 'rclone', 'age', 'ip', 'nft', 'openssl'],
   },
   libraries: {
@@ -55,7 +55,8 @@ const SWEEPS = {
     ],
   },
   hosts: {
-    pattern: /^(long|e2e)\/.*(hosts|addresses|network|one-url|sentinel|link|alerts)/,
+    pattern:
+      /^(long\/.*(hosts|addresses|network|one-url|sentinel|link|alerts)|features\/hosts\/.*\.e2e)/,
     programs: ['redis-server', 'ip', 'nft', 'haproxy', 'promtool', 'openssl', 'go', 'mvn'],
   },
   'large-values': {
@@ -64,7 +65,7 @@ const SWEEPS = {
   },
   capacity: { pattern: /^long\/.*(redis-|memory|cost|too-many)/, programs: ['redis-server'] },
   processes: {
-    pattern: /^(long(?!\/sqlite)|e2e|compat)\//,
+    pattern: /^(long(?!\/sqlite)|compat)\/|\.e2e\./,
     programs: ['redis-server', 'chromium', 'promtool'],
   },
   redis: {
@@ -75,15 +76,21 @@ const SWEEPS = {
 };
 
 /**
- * For each part: the programs that it needs, and the size of its sweeps. A part with `projects` runs
- * all files of those Vitest projects. A part with `commands` runs those, and its `reset` before them, after them and after a failure.
+ * For each part: the programs that it needs, and the size of its sweeps. A part with a `platform` runs
+ * the files of its `pattern` again, with those adapters. A part with `commands` runs those, and its `reset` before them, after them and after a failure.
  */
 export const PARTS = {
   ci: { programs: [], commands: ['bash .ci/run', 'npm run typecheck:tests'] },
   ...Object.fromEntries(
     Object.entries(SWEEPS).map(([name, part]) => [name, { ...part, sweeps: 'whole' }]),
   ),
-  portable: { programs: ['cc'], sweeps: 'whole', projects: ['portable'] },
+  portable: {
+    programs: ['cc'],
+    sweeps: 'whole',
+    platform: 'portable',
+    pattern:
+      /^core\/(cluster\/(.*\.system|cli-lock|nodes|other-places|other-user|pause|shared-folder|vanished)|base\/platform\/.*\.(system|e2e)|node\/server)\./,
+  },
   'without-linux': { programs: [], commands: ['bash .ci/without-linux npm test'] },
   soak: { programs: [], commands: ['npm run soak -- seeds --minutes 30'] },
   vm: {
@@ -106,11 +113,11 @@ export function programsOf(part) {
 export const VITEST = 'node_modules/vitest/vitest.mjs';
 
 function partsOf(file, project) {
-  const whole = Object.keys(PARTS).filter((name) => PARTS[name].projects?.includes(project));
-  const isBeyondCi = project === 'long' || HAS_SWEEP.test(readFileSync(inRoot(file), 'utf8'));
-  if (project === 'portable' || !isBeyondCi) return whole;
   const below = file.slice('test/'.length);
-  return [Object.keys(SWEEPS).find((name) => SWEEPS[name].pattern.test(below)), ...whole];
+  const again = PARTS.portable.pattern.test(below) ? ['portable'] : [];
+  const isBeyondCi = project === 'long' || HAS_SWEEP.test(readFileSync(inRoot(file), 'utf8'));
+  if (!isBeyondCi) return again;
+  return [Object.keys(SWEEPS).find((name) => SWEEPS[name].pattern.test(below)), ...again];
 }
 
 /** Every test file with its Vitest project, and the parts that run it there. */

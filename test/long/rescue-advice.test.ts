@@ -1,6 +1,6 @@
 /**
  * An operator pastes the command of each refusal of `rescue` on several hosts, and no write is lost.
- * The tests build on each other. `e2e/rescue-one-machine.test.ts` has the refusals about sources,
+ * The tests build on each other. `rescue-one-machine.e2e.test.ts` has the refusals about sources,
  * `rescue-races.test.ts` those about nodes that are busy, old or returning, and
  * `lost-site-drill.test.ts` those about an archive on another host.
  */

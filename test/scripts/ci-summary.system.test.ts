@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { ROOT } from '../style/sources.ts';
 
-const SERVER_TESTS = 'test/system/server.test.ts';
+const SERVER_TESTS = 'test/core/node/server.e2e.test.ts';
 const LISTED = 'gives its threads a higher priority';
 
 /** Summarises a run of one step, in which one test of the file passed and one has the given status. */

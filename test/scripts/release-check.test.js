@@ -82,7 +82,10 @@ describe('a run of Vitest', () => {
   });
 
   it('has one slow file, or all the quick ones', () => {
-    const [long, pure, e2e] = ['long', 'pure', 'e2e'].map((project) => ({ project }));
+    const [long, pure, e2e] = ['long', 'pure', 'e2e'].map((project) => ({
+      project,
+      file: `test/${project}/a.test.ts`,
+    }));
     expect(batchesOf([long, pure, e2e])).toEqual([[pure, e2e], [long]]);
     expect(batchesOf([long])).toEqual([[long]]);
     expect(batchesOf([{ file: 'a command' }, { file: 'another' }])).toHaveLength(2);

@@ -305,7 +305,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     title: 'a node sends its damaged snapshot again and again, and a lagging node never catches up',
     takenFrom: 'D42',
     unseenBySimulator:
-      'the damage must hit a snapshot that a peer then fetches; test/lab/simulator/snapshots.test.ts scripts that',
+      'the damage must hit a snapshot that a peer then fetches; test/lab/simulator/snapshots.slow.test.ts scripts that',
     edits: [
       {
         file: 'src/core/node/replica/snapshot/stored-snapshot.ts',

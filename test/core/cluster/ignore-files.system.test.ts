@@ -1,4 +1,4 @@
-/** test/e2e/package-managers.test.ts checks what the real tools pack. */
+/** test/package/package-managers.e2e.test.ts checks what the real tools pack. */
 
 import { execFileSync } from 'node:child_process';
 import {

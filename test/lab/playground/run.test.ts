@@ -1,4 +1,4 @@
-/** The playground without a browser. test/e2e/playground.test.ts uses the page. */
+/** The playground without a browser. test/lab/playground.e2e.test.ts uses the page. */
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

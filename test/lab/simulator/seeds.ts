@@ -18,7 +18,7 @@ const ENOUGH_SEEDS = 50;
 const SAFETY_MS = 3_000;
 
 /**
- * These marks are hit once in several hundred seeds. snapshots.test.ts, here and in test/core/node/replica,
+ * These marks are hit once in several hundred seeds. snapshots.slow.test.ts, here and in test/core/node/replica,
  * triggers them directly.
  */
 const RARE: ReadonlySet<string> = new Set([

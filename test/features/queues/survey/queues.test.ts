@@ -1,4 +1,4 @@
-/** How queues are found, ranked and shown. test/redis-clients/queue-counts.test.js runs the real libraries. */
+/** How queues are found, ranked and shown. test/redis-clients/queue-counts.e2e.test.js runs the real libraries. */
 
 import { deflateSync } from 'node:zlib';
 import { expect, it } from 'vitest';

@@ -16,7 +16,7 @@ import {
 import type { LocalRedis } from '../engine/local-redis.ts';
 import { localClient } from '../key-readers/local-client.ts';
 
-/** Each RDB file was written by the server in its name. `servers.system.test.ts` records them. */
+/** Each RDB file was written by the server in its name. `servers.e2e.test.ts` records them. */
 export const FIXTURES = new URL('fixtures/', import.meta.url);
 
 export function fixtureNames(): string[] {

@@ -1,4 +1,4 @@
-/** States with a few jobs in each library's layout. test/redis-clients/undo-jobs.test.js has the real libraries. */
+/** States with a few jobs in each library's layout. test/redis-clients/undo-jobs.e2e.test.js has the real libraries. */
 
 import type { State } from '../../../../src/features/transfer/undo/job-keys.ts';
 import { listState, planCarrying } from '../../../../src/features/transfer/undo/plan-carrying.ts';

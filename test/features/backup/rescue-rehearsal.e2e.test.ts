@@ -1,0 +1,174 @@
+/** `omnikv rescue --dry-run` beside a running cluster, and `--new-authority`. The tests build on each other. */
+
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+
+import { readSavedAuthority } from '../../../src/features/backup/snapshots/index.ts';
+import { ArchiverProcess } from '../../support/archiver-process.ts';
+import { envelopeOf } from '../../support/cli.ts';
+import { advised, clusterIdOf, paste, rescueQuickly } from '../../support/rescue-hosts.ts';
+import { RotationDrill } from '../../support/rotation-drill.ts';
+import { until } from '../../support/until.ts';
+
+vi.setConfig({ testTimeout: 400_000 });
+
+const drill = new RotationDrill('127.0.0.170');
+const { db1 } = drill;
+const [safe, laptop] = [drill.newDirectory(), drill.newDirectory()];
+const [archive, keyFile, temporary] = [safe.path('archive'), safe.path('key'), safe.path('tmp')];
+const KEY_COUNT = 4;
+let archiver: ArchiverProcess;
+
+async function rehearse(tls: string, { source = archive, place = laptop, maxLag = '1h' } = {}) {
+  const saved = ['--keep-authority', safe.path(tls), '--key-file', keyFile];
+  const words = [source, ...saved, '--max-lag', maxLag];
+  const options = { process: 'own', environment: { TMPDIR: temporary } } as const;
+  const result = await place.run(['rescue', ...words, '--dry-run', '--json'], options);
+  expect(readdirSync(temporary)).toEqual([]);
+  return { status: result.status, ...envelopeOf(result) };
+}
+
+async function untilArchived(value: string): Promise<void> {
+  await db1.ok('put', 'marker', value);
+  const exported = () => safe.ok('export', archive, '--key-file', keyFile, '--native-only');
+  await until(async () => (await exported()).includes(`"${value}"`), 'the archive', 120_000);
+}
+
+function filesOf(directory: string): string[] {
+  const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
+  const paths = entries.flatMap((each) => (each.isFile() ? `${each.parentPath}/${each.name}` : []));
+  return paths.toSorted();
+}
+
+beforeAll(async () => {
+  mkdirSync(temporary);
+  await drill.found();
+  await safe.ok('keygen', keyFile);
+  cpSync(db1.path('tls'), safe.path('old'), { recursive: true });
+  archiver = new ArchiverProcess(archive, ['--dir', db1.directory, '--key-file', keyFile]);
+  await archiver.upToDate();
+  // A snapshot splits both of the large values.
+  const redis = new Redis({ path: db1.path('run', 'redis.sock'), db: 3, password: 'secret' });
+  const items = Array.from({ length: 3_000 }, (_, at) => String(at).padEnd(1_000));
+  await redis.rpush('long', ...items);
+  await redis.set('large', 'x'.repeat(3_000_000));
+  await redis.hset('small', 'field', '1');
+  redis.disconnect();
+  await untilArchived('first');
+}, 300_000);
+
+afterAll(async () => {
+  await archiver.stop();
+  await drill.dispose();
+});
+
+it('restores beside a running cluster, and leaves nothing behind', async () => {
+  const id = clusterIdOf(db1);
+  for (const place of [laptop, db1]) {
+    expect(await rehearse('old', { place })).toMatchObject({
+      status: 0,
+      outcome: 'rehearsed',
+      keyCount: KEY_COUNT,
+      lagMs: expect.any(Number) as number,
+      authority: 'current',
+    });
+  }
+  expect(readdirSync(laptop.directory)).toEqual([]);
+  await untilArchived('second');
+  expect(clusterIdOf(db1)).toBe(id);
+});
+
+it('counts the same keys in a backup file', async () => {
+  await db1.ok('backup', safe.path('state.omnikv'), '--key-file', keyFile);
+  const report = await rehearse('old', { source: safe.path('state.omnikv') });
+  expect(report).toMatchObject({ status: 0, keyCount: KEY_COUNT });
+});
+
+it('fails for an archive that is too far behind, and still reports its keys', async () => {
+  expect(await rehearse('old', { maxLag: '1ms' })).toMatchObject({
+    status: 4,
+    error: { code: 'OMNIKV_NOT_ARCHIVED' },
+    keyCount: KEY_COUNT,
+  });
+});
+
+it('borrows nothing from a node, whose files would be lost with the cluster', async () => {
+  const { stderr, status } = await db1.run(['rescue', archive, '--key-file', keyFile, '--dry-run']);
+  expect([status, stderr]).toEqual([64, expect.stringContaining('the saved tls/')]);
+});
+
+it('changes no object, and fails for a damaged one', async () => {
+  const source = safe.path('copy');
+  await archiver.stop('SIGTERM');
+  cpSync(archive, source, { recursive: true });
+  archiver = new ArchiverProcess(archive, ['--dir', db1.directory, '--key-file', keyFile]);
+  const contents = () => filesOf(source).map((path) => [path, readFileSync(path, 'latin1')]);
+  const before = JSON.stringify(contents());
+  expect((await rehearse('old', { source })).status).toBe(0);
+  expect(JSON.stringify(contents()) === before).toBe(true);
+
+  const sizeOf = (path: string): number => readFileSync(path).length;
+  const [largest] = filesOf(source).toSorted((a, b) => sizeOf(b) - sizeOf(a)) as [string];
+  const bytes = readFileSync(largest);
+  bytes[bytes.length >> 1]! ^= 1;
+  writeFileSync(largest, bytes);
+  expect((await rehearse('old', { source })).error?.code).toBe('OMNIKV_NOT_RESCUED');
+});
+
+it("fails for another cluster's tls/, and for one from before a rotation", async () => {
+  await safe.ok('init', '--nodes', '1', '--listen', drill.host, '--dir', 'other');
+  expect(await rehearse('other')).toMatchObject({ status: 78, authority: 'other' });
+  await db1.ok('authority', 'rotate');
+  await untilArchived('open');
+  expect(await rehearse('old')).toMatchObject({ status: 0, authority: 'retiring' });
+  await db1.ok('authority', 'replace', '--save', safe.path('new'), '--yes');
+  await drill.addClient('reader', 'ada').then(() => untilArchived('rotated'));
+  const stale = { status: 78, authority: 'retired', keyCount: KEY_COUNT };
+  expect(await rehearse('old')).toMatchObject(stale);
+  expect(await rehearse('new')).toMatchObject({ status: 0, authority: 'current' });
+});
+
+it('leads from a stale tls/ to a new authority, and invites each client with its old rights', async () => {
+  const shop = drill.newDirectory();
+  await shop.ok('join', await drill.invite('writer', 'shop', '--prefix', "it's/"));
+  await untilArchived('last');
+  await archiver.stop();
+  await db1.ok('stop');
+  const next = drill.newDirectory();
+  const input = [safe.path('old/ca.pem'), safe.path('old/ca.key'), keyFile]
+    .map((path) => readFileSync(path, 'utf8'))
+    .join('');
+  const line = `omnikv rescue ${archive} --advertise ${drill.addressOf(db1)} --stdin --yes`;
+  const foreign = await paste(next, `${line} --keep-authority ${safe.path('other')}`, 78, input);
+  expect(foreign.stderr).toContain("not known to be this cluster's");
+  expect(readdirSync(next.directory)).toEqual([]);
+  const refused = await paste(next, line, 78, input);
+  const { stdout, stderr } = await paste(next, advised(refused, '--new-authority'), 0, input);
+  expect(stdout).toContain('These clients must join again: ada, shop.');
+  expect(stderr).not.toContain('follow by themselves');
+
+  await next.ok('start');
+  const invited = await paste(next, advised({ stderr: stdout }, 'invite writer shop'));
+  const invitation = /^omnikv join (\S+)/.exec(invited.stdout)![1]!;
+  await shop.ok('join', invitation, '--force');
+  await shop.ok('put', "it's/mine", '1');
+  expect((await shop.json('get', 'marker')).error?.code).toBe('OMNIKV_NOT_ALLOWED');
+  expect(await next.ok('get', 'marker')).toBe('last');
+
+  // The directory of a node can get a new authority too.
+  await next.ok('backup', safe.path('next.omnikv'));
+  const authority = readFileSync(next.path('tls', 'ca.pem'), 'utf8');
+  await next.ok('stop');
+  rmSync(next.path('data', 'node1'), { recursive: true });
+  const options = { archive: safe.path('next.omnikv'), skipsUnreadable: true };
+  const other = readSavedAuthority(safe.path('other'));
+  expect(await rescueQuickly(next, { ...options, authority: other })).toContain('not known to be');
+  expect(await rescueQuickly(next, { ...options, isAuthorityNew: true })).toMatch(/^restored/);
+  await next.ok('start');
+  expect(readFileSync(next.path('tls', 'ca.pem'), 'utf8')).not.toBe(authority);
+  await drill
+    .newDirectory()
+    .ok('join', String((await next.json('invite', 'reader', 'shop')).invitation));
+  expect(await next.ok('get', "it's/mine")).toBe('1');
+});
