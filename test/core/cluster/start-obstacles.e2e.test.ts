@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { processesOf } from '../../../scripts/support/processes.js';
 import { IS_WHOLE_SWEEP } from '../../support/sweep.ts';
@@ -148,29 +148,19 @@ const OBSTACLES: readonly Obstacle[] = [
 ];
 
 /** `[nodes, blocked nodes]`. These leave no node, half of the nodes, a majority and a minority. */
-const SHAPES: readonly (readonly [number, number])[] = [
-  [1, 1],
-  [2, 1],
-  [3, 1],
-  [3, 2],
-  ...(IS_WHOLE_SWEEP
-    ? ([
-        [2, 2],
-        [3, 3],
-      ] as const)
-    : []),
+const SHAPES: readonly (readonly [number, number[]])[] = [
+  [1, [1]],
+  [2, IS_WHOLE_SWEEP ? [1, 2] : [1]],
+  [3, IS_WHOLE_SWEEP ? [1, 2, 3] : [1, 2]],
 ];
 
-describe.each(SHAPES)('of %i nodes, %i blocked', (nodeCount, blockedCount) => {
+describe.each(SHAPES)('of %i nodes', (nodeCount, blockedCounts) => {
   const all = Array.from({ length: nodeCount }, (_, at) => at + 1);
-  const [blocked, free] = [all.slice(0, blockedCount), all.slice(blockedCount)];
   let cluster: TempCluster;
 
   beforeAll(async () => {
     cluster = new TempCluster();
     await cluster.ok('init', '--nodes', `${nodeCount}`);
-    await cluster.ok('start');
-    await cluster.ok('put', 'key', '5');
   });
   afterAll(() => cluster.dispose());
 
@@ -182,58 +172,62 @@ describe.each(SHAPES)('of %i nodes, %i blocked', (nodeCount, blockedCount) => {
       .sort((a, b) => a - b);
   }
 
-  async function during(obstacle: Obstacle, work: () => Promise<void>): Promise<void> {
-    const undos: Undo[] = [];
-    try {
-      for (const pid of blocked) undos.push(await obstacle.place(cluster, pid));
-      await work();
-    } finally {
-      for (const undo of undos) undo();
-    }
-  }
-
-  async function expectFailure(obstacle: Obstacle, ...words: string[]): Promise<void> {
-    const { status, error } = await cluster.json(...words);
-    expect(status, `${words.join(' ')}: ${error?.message}`).toBe(obstacle.status);
-    expect(error?.message).toMatch(obstacle.cause);
-    for (const pid of blocked) expect(error?.message).toMatch(new RegExp(`node ?${pid}\\b`));
-  }
-
-  async function expectNoneStopped(obstacle: Obstacle, ...words: string[]): Promise<void> {
-    const before = cluster.livingProcesses();
-    await expectFailure(obstacle, ...words);
-    expect(cluster.livingProcesses(), words.join(' ')).toEqual(before);
-  }
-
-  it.each(OBSTACLES)('$name fails each command, and costs no other node', async (obstacle) => {
-    await cluster.ok('crash', 'all');
-    await during(obstacle, async () => {
-      for (const command of ['start', 'recover']) {
-        if (command === 'recover' && free.length > 0) await cluster.ok('crash', free.join());
-        await expectFailure(obstacle, command);
-        expect(running(), command).toEqual(obstacle.blocksAll ? [] : free);
-      }
-      await expectNoneStopped(obstacle, 'restart');
-    });
-    await cluster.ok('start');
-    expect(running()).toEqual(all);
-    if (obstacle.isLatent) {
-      await during(obstacle, async () => {
-        await expectNoneStopped(obstacle, 'restart');
-        await expectNoneStopped(obstacle, 'restart', '--rolling');
-      });
-    }
-    expect(await cluster.ok('get', 'key')).toBe('5');
-  });
-
   it('without an obstacle each command succeeds, even if it leaves no quorum', async () => {
-    await cluster.ok('crash', 'all');
     await cluster.ok('start', '1');
     expect(running()).toEqual([1]);
     await cluster.ok('recover');
+    await cluster.ok('put', 'key', '5');
     const before = cluster.livingProcesses();
     await cluster.ok('restart');
     expect(running()).toEqual(all);
     expect(cluster.livingProcesses().filter((osPid) => before.includes(osPid))).toEqual([]);
+  });
+
+  describe.each(blockedCounts)('%i blocked', (blockedCount) => {
+    const [blocked, free] = [all.slice(0, blockedCount), all.slice(blockedCount)];
+
+    async function place(obstacle: Obstacle): Promise<void> {
+      for (const pid of blocked) onTestFinished(await obstacle.place(cluster, pid));
+    }
+
+    async function expectFailure(obstacle: Obstacle, ...words: string[]): Promise<void> {
+      const { status, error } = await cluster.json(...words);
+      expect(status, `${words.join(' ')}: ${error?.message}`).toBe(obstacle.status);
+      expect(error?.message).toMatch(obstacle.cause);
+      for (const pid of blocked) expect(error?.message).toMatch(new RegExp(`node ?${pid}\\b`));
+    }
+
+    async function expectNoneStopped(obstacle: Obstacle, ...words: string[]): Promise<void> {
+      const before = cluster.livingProcesses();
+      await expectFailure(obstacle, ...words);
+      expect(cluster.livingProcesses(), words.join(' ')).toEqual(before);
+    }
+
+    const latent = OBSTACLES.filter(({ isLatent }) => isLatent);
+    it.each(latent)('$name keeps a restart from stopping any node', async (obstacle) => {
+      await cluster.ok('start');
+      await place(obstacle);
+      await expectNoneStopped(obstacle, 'restart');
+      await expectNoneStopped(obstacle, 'restart', '--rolling');
+    });
+
+    // Where a minority is free, each command must also start it. Elsewhere it keeps running.
+    const startsFree = free.length > 0 && free.length < blocked.length;
+    it.each(OBSTACLES)('$name fails each command, and costs no other node', async (obstacle) => {
+      await cluster.ok('crash', blocked.join());
+      await place(obstacle);
+      for (const command of ['start', 'recover']) {
+        if (startsFree) await cluster.ok('crash', free.join());
+        await expectFailure(obstacle, command);
+        expect(running(), command).toEqual(startsFree && obstacle.blocksAll ? [] : free);
+      }
+      await expectNoneStopped(obstacle, 'restart');
+    });
+
+    it('all nodes start with their data once the obstacles are gone', async () => {
+      await cluster.ok('start');
+      expect(running()).toEqual(all);
+      expect(await cluster.ok('get', 'key')).toBe('5');
+    });
   });
 });
