@@ -14,7 +14,7 @@ import {
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
 import {
@@ -29,23 +29,22 @@ const host = '127.0.0.1';
 const environment = { OMNIKV_REDIS_PASSWORD: 'secret' };
 
 let cluster: TempCluster;
-let processes: RunProcess[];
 let port: number;
 
-beforeEach(async () => {
-  cluster = new TempCluster();
-  processes = [];
-  port = (await freePorts(1))[0]!;
-});
-
-afterEach(async () => {
-  await Promise.all(processes.map((each) => each.stop()));
-  await cluster.dispose();
-});
+/** Gives a block a directory and a port. Each of its tests begins where the previous one has ended. */
+function useCluster(...initFlags: string[]): void {
+  beforeAll(async () => {
+    cluster = new TempCluster();
+    port = (await freePorts(1))[0]!;
+    if (initFlags.length > 0) await cluster.ok('init', ...initFlags);
+  });
+  afterAll(() => cluster.dispose());
+}
 
 function run(...words: string[]): RunProcess {
-  processes.push(new RunProcess(words, { cwd: cluster.directory, environment }));
-  return processes.at(-1)!;
+  const node = new RunProcess(words, { cwd: cluster.directory, environment });
+  onTestFinished(async () => void (await node.stop()));
+  return node;
 }
 
 /** Sends inline commands, ends the input, and returns all replies or the error's code. */
@@ -73,11 +72,31 @@ function gatewayPid(name = 'redis'): number {
   return (JSON.parse(record) as { osPid: number }).osPid;
 }
 
-describe('omnikv run --redis', () => {
+describe('omnikv run --init --redis', () => {
+  useCluster();
+
+  it.each([
+    ['start --redis 0.0.0.0:6379 --no-password', 'needs a password'],
+    ['start --no-password', '--redis'],
+    ['start --redis 80', 'from 1024'],
+    ['init --redis 6379', 'omnikv start --redis 6379'],
+    ['init --redis=[::]:6379', "omnikv start --redis '[::]:6379'"],
+  ])('%s fails before it creates anything', async (command, advice) => {
+    expect((await cluster.run(command.split(' '))).stderr).toContain(advice);
+    expect(readdirSync(cluster.directory)).toEqual([]);
+  });
+
   it('serves TLS for the given names, restarts a killed gateway, and stops it on exit', async () => {
-    await cluster.ok('init', '--nodes', '1');
     const names = ['--redis-names', 'redis.example,10.1.2.3'];
-    const node = run('--redis', `${host}:${port}`, '--redis-tls', ...names, '--http', `${host}:0`);
+    const node = run(
+      '--init',
+      '--redis',
+      `${host}:${port}`,
+      '--redis-tls',
+      ...names,
+      '--http',
+      `${host}:0`,
+    );
     await node.readiness(200);
     expect(await ask(secure(), 'INCR n\nAUTH secret\nINCR n')).toMatch(
       /^-NOAUTH.*\r\n\+OK\r\n:1\r\n$/,
@@ -99,7 +118,7 @@ describe('omnikv run --redis', () => {
 
     await node.readiness(200);
     expect((await node.fetch('/metrics')).text).toMatch(/^omnikv_redis_restarts_total 1$/m);
-    expect(await cluster.ok('status')).toContain(
+    expect(await cluster.okOnce('status')).toContain(
       `Redis gateway of node 1 at rediss://${host}:${port}: ready`,
     );
     expect((await cluster.json('stop', 'redis')).error?.code).toBe('OMNIKV_GATEWAY_RUNS');
@@ -112,8 +131,27 @@ describe('omnikv run --redis', () => {
     expect(node.stderr).not.toContain('secret');
   });
 
+  it('keeps its data in the next run', async () => {
+    const node = run('--init', '--redis', String(port), '--http', `${host}:0`);
+    await node.readiness(200);
+    expect(await ask(connect(port, host), 'AUTH secret\nINCR n')).toBe('+OK\r\n:2\r\n');
+    expect(await node.stop('SIGTERM')).toBe(0);
+  });
+
+  it('fails before the node starts if the port is taken or a flag is wrong', async () => {
+    const other = createServer().listen(port, host);
+    await once(other, 'listening');
+    const [taken, wrong] = [run('--redis', `${host}:${port}`), run('--redis', 'redis://db1')];
+    expect(await taken.ended.finally(() => other.close())).toBe(73);
+    expect(taken.stderr).toContain('the port is in use');
+    expect(await wrong.ended).toBe(64);
+  });
+});
+
+describe('omnikv run --redis beside another node', () => {
+  useCluster('--nodes', '2');
+
   it('is ready only while its gateway responds and reaches a quorum', async () => {
-    await cluster.ok('init', '--nodes', '2');
     const node = run('1', '--redis', `${host}:${port}`, '--http', `${host}:0`);
     const gatewayIs = (state: string) => {
       return until(async () => {
@@ -138,21 +176,12 @@ describe('omnikv run --redis', () => {
     }
     await node.readiness(200);
   });
-
-  it('fails before the node starts if the port is taken or a flag is wrong', async () => {
-    await cluster.ok('init', '--nodes', '1');
-    const other = createServer().listen(port, host);
-    await once(other, 'listening');
-    const [taken, wrong] = [run('--redis', `${host}:${port}`), run('--redis', 'redis://db1')];
-    expect(await taken.ended.finally(() => other.close())).toBe(73);
-    expect(taken.stderr).toContain('the port is in use');
-    expect(await wrong.ended).toBe(64);
-  });
 });
 
 describe('listen in config/redis.toml', () => {
+  useCluster('--nodes', '1');
+
   it('accepts no password if none is configured, and keeps serving during stalled handshakes', async () => {
-    await cluster.ok('init', '--nodes', '1');
     configure(`listen = "${host}:${port}"`, 'tls = true');
     expect(await cluster.ok('start', 'redis')).toContain(`rediss://${host}:${port}`);
     const stalled = Array.from({ length: 100 }, (_, index) => {
@@ -173,56 +202,24 @@ describe('listen in config/redis.toml', () => {
     for (const socket of stalled) socket.destroy();
   });
 
-  it('presents a supplied certificate, reloads it on SIGHUP, and keeps it if the new one is broken', async () => {
-    await cluster.ok('init', '--nodes', '1');
-    const supply = async (clusterId: string): Promise<string> => {
-      const authority = await createAuthority(clusterId.repeat(32));
-      const { key, cert } = await issueServerCertificate(authority, [host]);
-      writeFileSync(cluster.path('own.key'), key);
-      writeFileSync(cluster.path('own.crt'), cert);
-      return authority.certificate;
-    };
-    const logged = (event: string) => {
-      process.kill(gatewayPid(), 'SIGHUP');
-      return until(
-        () => readFileSync(cluster.path('logs', 'redis.log'), 'utf8').includes(event),
-        event,
-      );
-    };
-    const first = await supply('a');
-    configure(`listen = "${host}:${port}"`, 'certificate_file = "own.crt"', 'key_file = "own.key"');
-    await cluster.ok('start', 'redis');
-    const open = secure({ ca: first });
-    await once(open, 'secureConnect');
+  /** Swaps the link `secret`, as Kubernetes does, and returns the new authority's certificate. */
+  async function publish(version: string): Promise<string> {
+    const authority = await createAuthority(version.repeat(32));
+    const pair = await issueServerCertificate(authority, [host]);
+    mkdirSync(cluster.path(version));
+    for (const [name, text] of Object.entries({ ...pair, password: `secret-${version}` }))
+      writeFileSync(cluster.path(version, name), text);
+    symlinkSync(version, cluster.path('next'));
+    renameSync(cluster.path('next'), cluster.path('secret'));
+    return authority.certificate;
+  }
 
-    const second = await supply('b');
-    await logged('certificate-reloaded');
-    expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
-    expect(await ask(open, 'PING')).toMatch(/^-NOAUTH/);
+  function logged(event: string, count = 1): Promise<true> {
+    const log = () => readFileSync(cluster.path('logs', 'redis.log'), 'utf8');
+    return until(() => log().split(event).length > count, event);
+  }
 
-    await cluster.ok('start');
-    expect(await cluster.ok('metrics')).toMatch(
-      /^omnikv_redis_certificate_expiry_timestamp_seconds \d+$/m,
-    );
-
-    writeFileSync(cluster.path('own.crt'), first);
-    await logged('certificate-not-reloaded');
-    expect((await cluster.json('restart', 'redis')).error?.message).toContain('is not the key of');
-    expect(await ask(secure({ ca: second }), 'PING')).toMatch(/^-NOAUTH/);
-  });
-
-  it('follows a swapped link to a new certificate and password, and keeps open connections', async () => {
-    await cluster.ok('init', '--nodes', '1');
-    const publish = async (version: string): Promise<string> => {
-      const authority = await createAuthority(version.repeat(32));
-      const pair = await issueServerCertificate(authority, [host]);
-      mkdirSync(cluster.path(version));
-      for (const [name, text] of Object.entries({ ...pair, password: `secret-${version}` }))
-        writeFileSync(cluster.path(version, name), text);
-      symlinkSync(version, cluster.path('next'));
-      renameSync(cluster.path('next'), cluster.path('secret'));
-      return authority.certificate;
-    };
+  it('presents a supplied certificate, follows a swapped link to a new one and a password, and keeps open connections', async () => {
     const first = await publish('a');
     configure(
       `listen = "${host}:${port}"`,
@@ -230,26 +227,44 @@ describe('listen in config/redis.toml', () => {
       'key_file = "secret/key"',
       'password_file = "secret/password"',
     );
+    await cluster.ok('stop');
     await cluster.ok('start');
     const open = secure({ ca: first });
     open.write('AUTH secret-a\n');
     expect(String(await once(open, 'data'))).toBe('+OK\r\n');
 
     const second = await publish('b');
-    await until(() => {
-      const log = readFileSync(cluster.path('logs', 'redis.log'), 'utf8');
-      return log.includes('certificate-reloaded') && log.includes('password-reloaded');
-    }, 'both reloads');
+    await Promise.all([logged('certificate-reloaded'), logged('password-reloaded')]);
     expect(await ask(secure({ ca: second }), 'AUTH secret-a\nAUTH secret-b')).toMatch(
       /^-WRONGPASS.*\r\n\+OK\r\n$/,
     );
     expect(await ask(open, 'INCR n')).toBe(':1\r\n');
+    expect(await cluster.ok('metrics')).toMatch(
+      /^omnikv_redis_certificate_expiry_timestamp_seconds \d+$/m,
+    );
+  });
+
+  it('reloads the certificate on SIGHUP, and keeps it if the new one is broken', async () => {
+    const ca = await publish('c');
+    process.kill(gatewayPid(), 'SIGHUP');
+    await logged('certificate-reloaded', 2);
+    expect(await ask(secure({ ca }), 'PING')).toMatch(/^-NOAUTH/);
+
+    writeFileSync(cluster.path('secret/cert'), readFileSync(cluster.path('a/cert')));
+    process.kill(gatewayPid(), 'SIGHUP');
+    await logged('certificate-not-reloaded');
+    expect((await cluster.json('restart', 'redis')).error?.message).toContain('is not the key of');
+    expect(await ask(secure({ ca }), 'PING')).toMatch(/^-NOAUTH/);
   });
 });
 
+const startOpen = () => cluster.run(['start', '--redis', String(port), '--no-password']);
+const ping = () => ask(connect(port, host), 'PING');
+
 describe('omnikv start --redis PORT', () => {
-  it('opens a port with a new password, which later starts keep and destroy removes', async () => {
-    await cluster.ok('init', '--nodes', '1', '--redis');
+  useCluster('--nodes', '1', '--redis');
+
+  it('opens a port with a new password, which later starts keep', async () => {
     await cluster.ok('start');
     const printed = await cluster.ok('start', '--redis', String(port));
     const password = readFileSync(cluster.path('config', 'gateway.password'), 'utf8').trim();
@@ -275,33 +290,35 @@ describe('omnikv start --redis PORT', () => {
       redis: { port },
       gateways: [{ nodes: [1] }],
     });
-    await cluster.ok('destroy', '--yes');
-    expect(readdirSync(cluster.directory)).toEqual([]);
   });
-});
-
-describe('the first minute', () => {
-  const startOpen = () => cluster.run(['start', '--redis', String(port), '--no-password']);
-  const ping = () => ask(connect(port, host), 'PING');
 
   it('--no-password serves localhost until a start with a port omits it', async () => {
-    await cluster.ok('init', '--nodes', '1');
     const { stdout, stderr } = await startOpen();
     expect(stdout).toContain(`REDIS_URL=redis://${host}:${port}`);
     expect(stderr).toContain('warning: every user of this machine');
     const hasIpv6 = networkInterfaces().lo?.some(({ address }) => address === '::1');
-    expect(await ask(connect(port, hasIpv6 ? '::1' : host), 'INCR n')).toBe(':1\r\n');
+    expect(await ask(connect(port, hasIpv6 ? '::1' : host), 'INCR n')).toBe(':2\r\n');
     for (const method of ['POST', 'PUT']) {
       await ask(connect(port, host), `${method} / HTTP/1.1\r\nHost: localhost\r\n\r\nINCR n`);
     }
     await cluster.ok('restart', 'redis');
-    expect(await ask(connect(port, host), 'INCR n')).toBe(':2\r\n');
+    expect(await ask(connect(port, host), 'INCR n')).toBe(':3\r\n');
     expect((await cluster.run(['status'])).stdout).toContain('without a password');
     await cluster.ok('start', '--redis', `localhost:${port}`);
     expect(await ping()).toMatch(/^-NOAUTH/);
   });
 
-  it('--no-password excludes Redis users, also one that another host creates (N32)', async () => {
+  it('destroy removes the password', async () => {
+    await cluster.ok('destroy', '--yes');
+    expect(readdirSync(cluster.directory)).toEqual([]);
+  });
+});
+
+describe('Redis users', () => {
+  useCluster();
+  let first: string;
+
+  it('--no-password excludes them, also one that another host creates (N32)', async () => {
     const [nodePort] = await freePorts(1);
     await cluster.ok('init', '--nodes', '1', '--listen', `127.0.0.49:${nodePort}`);
     await startOpen();
@@ -312,7 +329,7 @@ describe('the first minute', () => {
     expect((await cluster.run(create)).stderr).toContain('excludes Redis users');
     const { invitation } = await cluster.json('invite', 'admin', 'laptop');
     await cluster.ok('join', String(invitation), '--dir', 'laptop');
-    await cluster.ok(...create, '--dir', 'laptop');
+    first = await cluster.ok(...create, '--dir', 'laptop');
     await until(() => open.closed, 'the connection to close');
     expect(await ping()).toMatch(/^-NOAUTH/);
     for (const { stderr } of [await startOpen(), await cluster.run(['start'])]) {
@@ -322,25 +339,47 @@ describe('the first minute', () => {
     expect(await ping()).toMatch(/^-NOAUTH/);
   });
 
-  it.each([
-    ['start --redis 0.0.0.0:6379 --no-password', 'needs a password'],
-    ['start --no-password', '--redis'],
-    ['start --redis 80', 'from 1024'],
-    ['init --redis 6379', 'omnikv start --redis 6379'],
-    ['init --redis=[::]:6379', "omnikv start --redis '[::]:6379'"],
-  ])('%s fails before it creates anything', async (command, advice) => {
-    expect((await cluster.run(command.split(' '))).stderr).toContain(advice);
-    expect(readdirSync(cluster.directory)).toEqual([]);
+  it('a rotation closes only the connections of the old password, also after a restore (N33)', async () => {
+    await cluster.ok('start', '--redis', String(port));
+    const secondFromFile = async (name: string, password: string) => {
+      writeFileSync(cluster.path('password'), `${password}\n`);
+      const flags = ['--second', '--password-file', 'password'];
+      return (await cluster.json('access', 'password', name, ...flags)).error?.message;
+    };
+    expect(await secondFromFile('shop', first)).toContain('is the current password');
+    await cluster.ok(
+      'access',
+      'password',
+      'chosen',
+      '--role',
+      'reader',
+      '--password-file',
+      'password',
+    );
+    expect(await secondFromFile('chosen', first)).toContain('is the current password');
+    expect(await secondFromFile('chosen', `not ${first}`)).toBeUndefined();
+    await cluster.ok('access', 'revoke', 'chosen');
+    const second = await cluster.ok('access', 'password', 'shop', '--second');
+    await cluster.ok('stop');
+    const restore = ['restore', '--from', 'data', '--force', '--nodes', '1', '--keep-users'];
+    expect(await cluster.json(...restore)).toMatchObject({ keptUsers: ['shop'] });
+    await cluster.ok('start');
+    const logIn = async (password: string): Promise<Socket> => {
+      const socket = connect(port, host).on('error', () => undefined);
+      socket.write(`AUTH shop ${password}\n`);
+      expect(String(await once(socket, 'data'))).toBe('+OK\r\n');
+      return socket;
+    };
+    const [old, current] = [await logIn(first), await logIn(second)];
+    await cluster.ok('access', 'revoke', 'shop', '--password', 'old');
+    await until(() => old.closed, 'the old connection to close');
+    expect(await ask(current, 'EXISTS a\nSET a 1')).toMatch(/^:0\r\n-NOPERM/);
+    expect(await ask(connect(port, host), `AUTH shop ${first}`)).toMatch(/^-WRONGPASS/);
   });
+});
 
-  it('run --init creates one node, and keeps its data in the next run', async () => {
-    for (const count of [1, 2]) {
-      const node = run('--init', '--redis', String(port), '--http', `${host}:0`);
-      await node.readiness(200);
-      expect(await ask(connect(port, host), 'AUTH secret\nINCR n')).toBe(`+OK\r\n:${count}\r\n`);
-      expect(await node.stop('SIGTERM')).toBe(0);
-    }
-  });
+describe('in a git repository', () => {
+  useCluster();
 
   it("git sees all of the user's files, and none of the cluster's", async () => {
     const own = ['config/app.toml', 'data/node1.csv', 'logs/app.log', 'run/app.sh', 'tls/app.pem'];
@@ -358,44 +397,4 @@ describe('the first minute', () => {
     const seen = git('ls-files', '--others', '--exclude-standard').split('\n');
     expect(seen).toEqual(['.gitignore', ...own, '']);
   });
-});
-
-it('a rotation closes only the connections of the old password, also after a restore (N33)', async () => {
-  await cluster.ok('init', '--nodes', '1');
-  await cluster.ok('start', '--redis', String(port));
-  const first = await cluster.ok('access', 'password', 'shop', '--role', 'reader');
-  const secondFromFile = async (name: string, password: string) => {
-    writeFileSync(cluster.path('password'), `${password}\n`);
-    const flags = ['--second', '--password-file', 'password'];
-    return (await cluster.json('access', 'password', name, ...flags)).error?.message;
-  };
-  expect(await secondFromFile('shop', first)).toContain('is the current password');
-  await cluster.ok(
-    'access',
-    'password',
-    'chosen',
-    '--role',
-    'reader',
-    '--password-file',
-    'password',
-  );
-  expect(await secondFromFile('chosen', first)).toContain('is the current password');
-  expect(await secondFromFile('chosen', `not ${first}`)).toBeUndefined();
-  await cluster.ok('access', 'revoke', 'chosen');
-  const second = await cluster.ok('access', 'password', 'shop', '--second');
-  await cluster.ok('stop');
-  const restore = ['restore', '--from', 'data', '--force', '--nodes', '1', '--keep-users'];
-  expect(await cluster.json(...restore)).toMatchObject({ keptUsers: ['shop'] });
-  await cluster.ok('start');
-  const logIn = async (password: string): Promise<Socket> => {
-    const socket = connect(port, host).on('error', () => undefined);
-    socket.write(`AUTH shop ${password}\n`);
-    expect(String(await once(socket, 'data'))).toBe('+OK\r\n');
-    return socket;
-  };
-  const [old, current] = [await logIn(first), await logIn(second)];
-  await cluster.ok('access', 'revoke', 'shop', '--password', 'old');
-  await until(() => old.closed, 'the old connection to close');
-  expect(await ask(current, 'EXISTS a\nSET a 1')).toMatch(/^:0\r\n-NOPERM/);
-  expect(await ask(connect(port, host), `AUTH shop ${first}`)).toMatch(/^-WRONGPASS/);
 });
