@@ -39,6 +39,8 @@ export interface SpawnOptions {
   readonly environment: NodeJS.ProcessEnv;
   /** Gives the program a pipe as its standard input. */
   readonly hasInput?: boolean;
+  /** Gives a Node.js program an IPC channel. */
+  readonly hasChannel?: boolean;
 }
 
 /** A process on a host. */
@@ -194,9 +196,10 @@ export class IsolatedHost {
       `--uts=${this.#namespace('uts')}`,
       `--pid=${this.#namespace('pid_for_children')}`,
     ];
+    const channel = options.hasChannel === true ? (['ipc'] as const) : [];
     const child = spawn('nsenter', [...namespaces, 'env', '-C', this.directory, ...command], {
       env: { ...options.environment, PWD: this.directory },
-      stdio: [options.hasInput === true ? 'pipe' : 'ignore', 'pipe', 'pipe'],
+      stdio: [options.hasInput === true ? 'pipe' : 'ignore', 'pipe', 'pipe', ...channel],
     });
     const kill = (signal: NodeJS.Signals): void => {
       if (hasExited(child)) return;

@@ -32,8 +32,8 @@ export class HostCluster {
     this.hosts = hosts;
   }
 
-  static async create(nodeCount: number): Promise<HostCluster> {
-    const hosts = await Hosts.create(['app', 'db1']);
+  static async create(nodeCount: number, process?: 'shared'): Promise<HostCluster> {
+    const hosts = await Hosts.create(['app', 'db1'], process);
     try {
       const cluster = new HostCluster(hosts);
       await cluster.db(1).ok('init', '--nodes', '1', '--listen', 'db1:16664');

@@ -8,6 +8,7 @@ import {
 } from '../../bench/hosts/namespaces.ts';
 import { cliEnvironment, envelopeOf, resultOf, RUN_JS } from './cli.ts';
 import type { CliOptions, CliResult, Envelope } from './cli.ts';
+import { CommandHost, HOST_PROGRAM } from './command-host.ts';
 import { patiently } from './patient-timeout.ts';
 
 export type { HostProcess };
@@ -24,21 +25,27 @@ export function lacksHosts(): boolean {
 /** A `HostNetwork` whose hosts have the methods of `Host`. */
 export class Hosts {
   readonly #network: HostNetwork;
+  readonly #process: CliOptions['process'];
+  readonly #hosts = new WeakMap<IsolatedHost, Host>();
 
-  private constructor(network: HostNetwork) {
+  private constructor(network: HostNetwork, process: CliOptions['process']) {
     this.#network = network;
+    this.#process = process;
   }
 
-  static async create(names: readonly string[]): Promise<Hosts> {
-    return new Hosts(await HostNetwork.create(names));
+  /** With `shared`, each host runs its commands one after the other in one process. */
+  static async create(names: readonly string[], process?: CliOptions['process']): Promise<Hosts> {
+    return new Hosts(await HostNetwork.create(names), process);
   }
 
   get(name: string): Host {
-    return new Host(this.#network.get(name));
+    const create = (host: IsolatedHost) => new Host(host, this.#process === 'shared');
+    return this.#hosts.getOrInsertComputed(this.#network.get(name), create);
   }
 
   async add(name: string): Promise<Host> {
-    return new Host(await this.#network.add(name));
+    await this.#network.add(name);
+    return this.get(name);
   }
 
   cut(first: string, second: string): void {
@@ -66,9 +73,12 @@ export class Host {
   /** The same directory as the host sees it. */
   readonly directory: string;
   readonly #host: IsolatedHost;
+  readonly #isShared: boolean;
+  #commands: CommandHost | undefined;
 
-  constructor(host: IsolatedHost) {
+  constructor(host: IsolatedHost, isShared: boolean) {
     this.#host = host;
+    this.#isShared = isShared;
     this.name = host.name;
     this.address = host.address;
     this.disk = host.disk;
@@ -89,8 +99,14 @@ export class Host {
   }
 
   /** Runs `omnikv` with the patient timeout, unless the arguments have a timeout. */
-  async run(args: readonly string[], options: HostOptions = {}): Promise<CliResult> {
-    return await this.exec([process.execPath, RUN_JS, ...patiently(args)], options);
+  async run(args: readonly string[], options?: HostOptions): Promise<CliResult> {
+    if (!this.#isShared || options !== undefined)
+      return await this.exec([process.execPath, RUN_JS, ...patiently(args)], options);
+    const start = { environment: cliEnvironment(), hasChannel: true };
+    this.#commands ??= new CommandHost(
+      this.#host.spawn([process.execPath, HOST_PROGRAM], start).child,
+    );
+    return await this.#commands.run(patiently(args), this.directory);
   }
 
   /** Runs an `omnikv` command that must succeed, and returns its trimmed output. */

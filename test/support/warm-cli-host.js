@@ -7,10 +7,14 @@
  */
 
 import { Readable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
-import { main } from '../../dist/cjs/cli/main.cjs';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
-const BIN = new URL('../../bin/run.js', import.meta.url);
+/** An argument names the built checkout of another release. */
+const ROOT = process.argv[2]
+  ? pathToFileURL(`${process.argv[2]}/`)
+  : new URL('../..', import.meta.url);
+const BIN = new URL('bin/run.js', ROOT);
+const { main } = await import(new URL('dist/cjs/cli/main.cjs', ROOT));
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGUSR1'];
 const PIPE_BYTES = 65_536;
 
@@ -72,7 +76,8 @@ async function run({ args, cwd, input, environment }) {
   return { status, stdout: encoded[0], stderr: encoded[1] };
 }
 
-process.on('disconnect', () => process.exit(0));
+// A running command has replaced `process.exit`.
+process.on('disconnect', process.exit.bind(process, 0));
 process.on('message', (request) => {
   void run(request).then((answer) => process.send(answer));
 });

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { ROOT } from '../../style/sources.ts';
 import { RUN_JS } from '../../support/cli.ts';
@@ -12,9 +12,11 @@ import { DEADLINE_MS, until } from '../../support/until.ts';
 
 const TOKEN = '0123456789abcdef'.repeat(4);
 
-let hosts: Hosts | undefined;
-
-afterEach(async () => await hosts?.close());
+async function singleHost(): Promise<Host> {
+  const hosts = await Hosts.create(['db1'], 'shared');
+  onTestFinished(() => hosts.close());
+  return hosts.get('db1');
+}
 
 async function shell(host: Host, script: string): Promise<void> {
   const { status, stderr } = await host.exec(['sh', '-ec', script]);
@@ -58,8 +60,7 @@ async function untilPage(host: Host, url: string, text: string): Promise<void> {
 
 describe.skipIf(lacksHosts())('a node whose address does not exist yet', () => {
   it('waits for its host name, its IP address and its HTTP address, and says so', async () => {
-    hosts = await Hosts.create(['db1']);
-    const host = hosts.get('db1');
+    const host = await singleHost();
     await host.ok('init', '--nodes', '1', '--listen', 'late:16664');
     const started = await host.run(['start', '--timeout', '1s']);
     expect(started.status).toBe(69);
@@ -80,8 +81,7 @@ describe.skipIf(lacksHosts())('a node whose address does not exist yet', () => {
   });
 
   it('founds its cluster once the address exists', async () => {
-    hosts = await Hosts.create(['db1']);
-    const host = hosts.get('db1');
+    const host = await singleHost();
     const node = run(host, '--members', '10.204.0.1', '--advertise', '10.204.0.1');
     await node.logged(/waiting-for-address/);
     await setAddress(host, '10.204.0.1');
@@ -90,46 +90,72 @@ describe.skipIf(lacksHosts())('a node whose address does not exist yet', () => {
 });
 
 describe.skipIf(lacksHosts())('nodes with --members', () => {
-  it('form a cluster over IPv6 with the flags of the manifest, and follow a new list', async () => {
-    hosts = await Hosts.create(['db1', 'db2']);
-    const both = [hosts.get('db1'), hosts.get('db2')] as const;
-    const [http = ''] =
-      /--http=\S+/.exec(readFileSync(join(ROOT, 'deploy/kubernetes.yaml'), 'utf8')) ?? [];
+  const [http = ''] =
+    /--http=\S+/.exec(readFileSync(join(ROOT, 'deploy/kubernetes.yaml'), 'utf8')) ?? [];
+  let both: readonly [Host, Host];
+  let nodes: ReturnType<typeof run>[];
+
+  beforeAll(async () => {
+    const hosts = await Hosts.create(['db1', 'db2'], 'shared');
+    both = [hosts.get('db1'), hosts.get('db2')];
+    return () => hosts.close();
+  });
+
+  it('form a cluster over IPv6 with the flags of the manifest', async () => {
     for (const [at, host] of both.entries()) await setAddress(host, `fd77::${at + 1}`);
     await setNames(both[0], { 'db1.old': 'fd77::1', 'db2.old': 'fd77::2' });
-    const nodes = both.map((host) => run(host, '--members', 'db1.old,db2.old', http));
+    nodes = both.map((host) => run(host, '--members', 'db1.old,db2.old', http));
     await untilPage(both[1], 'http://[fd77::1]:16680/readyz', 'ok');
     await both[0].ok('put', 'day', 'monday');
+  });
 
+  it('follow a new list', async () => {
     for (const node of nodes) await node.stop();
-    await setNames(both[0], { 'db1.new': 'fd77::1', 'db2.new': 'fd77::2' });
-    for (const host of both) run(host, '--members', 'db1.new,db2.new', http);
-    await untilPage(both[0], 'http://[fd77::2]:16680/readyz', 'ok');
+    for (const [at, host] of both.entries()) await setAddress(host, `10.204.0.${at + 1}`);
+    await setNames(both[0], { 'db1.new': '10.204.0.1', 'db2.new': '10.204.0.2' });
+    nodes = both.map((host) => run(host, '--members', 'db1.new,db2.new', http));
+    await untilPage(both[0], 'http://10.204.0.2:16680/readyz', 'ok');
     expect(await both[1].ok('get', 'day')).toBe('monday');
   });
 
   it('serve again after one returns at a new address, while its name has the old one', async () => {
-    hosts = await Hosts.create(['db1', 'db2']);
-    const both = [hosts.get('db1'), hosts.get('db2')] as const;
-    for (const [at, host] of both.entries()) await setAddress(host, `10.204.0.${at + 1}`);
-    await setNames(both[0], { db1: '10.204.0.1', db2: '10.204.0.2' });
-    const start = (host: Host, name: string) =>
-      run(host, '--members', 'db1,db2', '--advertise', name, '--http', '[::]:16680');
-    const [first, second] = [start(both[0], 'db1'), start(both[1], 'db2')];
-    await untilPage(both[0], 'http://10.204.0.2:16680/readyz', 'ok');
-
-    await second.stop();
+    await nodes[1]!.stop();
     await setAddress(both[1], '10.204.0.22');
-    start(both[1], 'db2');
+    run(both[1], '--members', 'db1.new,db2.new', '--advertise', 'db2.new', http);
     await untilPage(both[0], 'http://10.204.0.22:16680/readyz', 'ok');
-    await first.logged(/peer-not-at-its-name.*10\.204\.0\.22/);
+    await nodes[0]!.logged(/peer-not-at-its-name.*10\.204\.0\.22/);
   });
 });
 
 describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () => {
+  let cluster: HostCluster;
+  beforeAll(async () => {
+    cluster = await HostCluster.create(2, 'shared');
+    return () => cluster.hosts.close();
+  });
+
+  it('works for a client that reaches one follower through a forwarded port', async () => {
+    await cluster.app.ok('leader', 'move', '1');
+    const laptop = await cluster.hosts.add('laptop');
+    for (const name of ['db1', 'db2']) cluster.hosts.cut('laptop', name);
+    const tunnel = `net.createServer((a) => { const b = net.connect(16664, 'db2');
+      stream.pipeline(a, b, a, () => {}); }).listen(7000)`;
+    cluster.app.spawn([process.execPath, '--eval', tunnel]);
+    const { invitation } = await cluster.app.json('invite', 'admin', 'laptop');
+    const joined = await laptop.json('join', String(invitation).replace(/.*\//, 'app:7000/'));
+    expect(joined.url).toMatch(/^omnikv:\/\/app:7000,/);
+
+    await laptop.ok('put', 'day', 'monday');
+    await laptop.ok('backup', 'day.omnikv');
+    expect(await laptop.ok('export')).toContain('monday');
+    await laptop.ok('invite', 'reader', 'grafana');
+    expect(await laptop.ok('metrics', '1')).toContain('node="1"');
+    expect(await laptop.ok('verify')).toMatch(/^2 nodes have applied/);
+    await cluster.statusOnce(({ health }) => health === 'healthy', laptop);
+    await laptop.ok('leader', 'move', '2');
+  });
+
   it('says which addresses it dials after all have changed, and serves once it has seeds', async () => {
-    const cluster = await HostCluster.create(2);
-    ({ hosts } = cluster);
     const both = [cluster.db(1), cluster.db(2)] as const;
     await both[0].ok('put', 'day', 'monday');
     for (const [at, host] of both.entries()) {
@@ -147,28 +173,5 @@ describe.skipIf(lacksHosts())('a cluster that was set up with invitations', () =
     await both[1].ok('start');
     await cluster.statusOnce(({ health }) => health === 'healthy', both[0]);
     expect(await both[0].ok('get', 'day')).toBe('monday');
-  });
-
-  it('works for a client that reaches one follower through a forwarded port', async () => {
-    const cluster = await HostCluster.create(2);
-    ({ hosts } = cluster);
-    await cluster.app.ok('leader', 'move', '1');
-    const laptop = await hosts.add('laptop');
-    for (const name of ['db1', 'db2']) hosts.cut('laptop', name);
-    const tunnel = `net.createServer((a) => { const b = net.connect(16664, 'db2');
-      stream.pipeline(a, b, a, () => {}); }).listen(7000)`;
-    cluster.app.spawn([process.execPath, '--eval', tunnel]);
-    const { invitation } = await cluster.app.json('invite', 'admin', 'laptop');
-    const joined = await laptop.json('join', String(invitation).replace(/.*\//, 'app:7000/'));
-    expect(joined.url).toMatch(/^omnikv:\/\/app:7000,/);
-
-    await laptop.ok('put', 'day', 'monday');
-    await laptop.ok('backup', 'day.omnikv');
-    expect(await laptop.ok('export')).toContain('monday');
-    await laptop.ok('invite', 'reader', 'grafana');
-    expect(await laptop.ok('metrics', '1')).toContain('node="1"');
-    expect(await laptop.ok('verify')).toMatch(/^2 nodes have applied/);
-    await cluster.statusOnce(({ health }) => health === 'healthy', laptop);
-    await laptop.ok('leader', 'move', '2');
   });
 });

@@ -5,6 +5,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { connectToCluster, findCluster } from '../../../src/core/cluster/index.ts';
 import { runWrites, unitOf } from '../../../src/features/redis/key-readers/index.ts';
+import { CommandHost } from '../../support/command-host.ts';
+import { patiently } from '../../support/patient-timeout.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
@@ -35,12 +37,16 @@ beforeAll(async () => {
 afterAll(async () => await cluster.dispose());
 
 describe.each([2, -2])('with a clock that is off by %i days', (days) => {
+  const environment = {
+    NODE_OPTIONS: `--require ${JSON.stringify(SHIFTED_CLOCK)}`,
+    OMNIKV_TEST_SHIFT_MS: String(days * 86_400_000),
+  };
+  let host: CommandHost;
+  beforeAll(() => void (host = CommandHost.start({ environment })));
+  afterAll(() => host.close());
+
   async function runShifted(line: string): Promise<string> {
-    const { status, stderr } = await cluster.run(line.split(' '), {
-      process: 'own',
-      nodeOptions: ['--require', SHIFTED_CLOCK],
-      environment: { OMNIKV_TEST_SHIFT_MS: String(days * 86_400_000) },
-    });
+    const { status, stderr } = await host.run(patiently(line.split(' ')), cluster.directory);
     expect(status, stderr).toBe(0);
     return stderr;
   }
