@@ -6,7 +6,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
 import { cliEnvironment, outputOf, RUN_JS } from '../../support/cli.ts';
@@ -27,6 +27,9 @@ const WITHOUT_FILES =
 /** These write only in a temporary directory of their own, or in the user's state directory. */
 const ELSEWHERE = ['demo', 'shell'];
 
+/** These replace their process, or pass its streams on. */
+const OWN_PROCESS = /^(?:redis|rescue|dev|lock)\b/;
+
 /** The commands that the tests below have run, in oclif's notation. */
 const tried = new Set<string>();
 
@@ -35,8 +38,11 @@ class Project {
   readonly #describe: () => Record<string, string>;
   readonly #before: Record<string, string>;
 
-  constructor(names: readonly string[]) {
-    onTestFinished(() => this.cluster.dispose());
+  constructor(
+    names: readonly string[],
+    onEnd: (end: () => Promise<void>) => void = onTestFinished,
+  ) {
+    onEnd(() => this.cluster.dispose());
     this.#describe = addForeignFiles(this.cluster.directory, names);
     this.#before = this.#describe();
   }
@@ -45,7 +51,9 @@ class Project {
   async run(lines: string, status = 0): Promise<string> {
     let output = '';
     for (const line of lines.trim().split(/\s*[;\n]\s*/)) {
-      const result = await this.cluster.run(line.split(' '), { process: 'own' });
+      const result = await this.cluster.run(line.split(' '), {
+        process: OWN_PROCESS.test(line) ? 'own' : 'shared',
+      });
       output = result.stdout + result.stderr;
       this.#check(line);
       expect(result.status, `${line}\n${output}`).toBe(status);
@@ -55,7 +63,7 @@ class Project {
 
   async runOnceAccepted(line: string): Promise<void> {
     const isAccepted = async () => (await this.cluster.run(line.split(' '))).status === 0;
-    await until(async () => (await isAccepted()) || (await sleep(1_000, false)), line);
+    await until(async () => (await isAccepted()) || (await sleep(500, false)), line);
     this.#check(line);
   }
 
@@ -85,6 +93,39 @@ class Project {
   }
 }
 
+const one = new Project(SIMILAR_NAMES, afterAll);
+
+async function invite(words: string): Promise<string> {
+  return String((await one.cluster.json('invite', ...words.split(' '))).invitation);
+}
+
+it("join refuses an application's client key before it spends the invitation, even with --force", async () => {
+  const [port, redis] = await freePorts(2);
+  await one.run(
+    `init --nodes 1 --listen 127.0.0.1:${port}; start --redis ${redis} --backup archive`,
+  );
+  const app = new Project(['tls/client.pem']);
+  const invitation = await invite('writer app');
+  for (const flags of ['', ' --force'])
+    expect(await app.run(`join ${invitation}${flags}`, 73)).toMatch(/client\.pem[^]*--dir/);
+  await app.run(`join ${invitation} --dir kv; put key 5 --dir kv`);
+});
+
+it('the commands of a cluster with ports, a gateway and a backup leave similar names alone', async () => {
+  const [port] = await freePorts(1);
+  const [two, client] = [new Project(SIMILAR_NAMES), new Project(SIMILAR_NAMES)];
+  await two.run(`join ${await invite('node')} --listen 127.0.0.1:${port}; start`);
+  await client.run(`join ${await invite('writer shop')}; put key 5`);
+  await client.run(`join ${await invite('writer till')} --force; start redis; stop redis`);
+  await client.serve('redis', /redis\.sock/);
+  await one.run('authority rotate');
+  await client.run('authority renew');
+  await one.run('authority switch --force --yes; authority finish --yes; authority rotate');
+  await client.run('authority renew');
+  await one.run('authority replace --save new-tls --force --yes');
+  await two.run('destroy --yes');
+});
+
 it("a local cluster's commands leave files alone that have omnikv's names", async () => {
   const project = new Project([...SIMILAR_NAMES, ...UNNEEDED_NAMES]);
   await project.run(`init --nodes 3; start; put key 5; crash 2; recover; pause 3; resume
@@ -105,37 +146,6 @@ it("a local cluster's commands leave files alone that have omnikv's names", asyn
   await project.serve('run --init', /leader-ready/);
 });
 
-it('the commands of a cluster with ports, a gateway and a backup leave similar names alone', async () => {
-  const [first, second, redis] = await freePorts(3);
-  const [one, two, client] = [1, 2, 3].map(() => new Project(SIMILAR_NAMES)) as [
-    Project,
-    Project,
-    Project,
-  ];
-  const invite = async (words: string) =>
-    String((await one.cluster.json('invite', ...words.split(' '))).invitation);
-  await one.run(
-    `init --nodes 1 --listen 127.0.0.1:${first}; start --redis ${redis} --backup archive`,
-  );
-  await two.run(`join ${await invite('node')} --listen 127.0.0.1:${second}; start`);
-  await client.run(`join ${await invite('writer shop')}; put key 5`);
-  await client.run(`join ${await invite('writer till')} --force; start redis; stop redis`);
-  await client.serve('redis', /redis\.sock/);
-  await one.run('authority rotate');
-  await client.run('authority renew');
-  await one.run('authority switch --force --yes; authority finish --yes; authority rotate');
-  await client.run('authority renew');
-  await one.run('authority replace --save new-tls --force --yes');
-  await two.run('destroy --yes');
-  // A node agrees only after it has missed the other one for 30 s.
-  await one.runOnceAccepted('member abandon 2 --yes');
-  const { version } = await one.cluster.json('put', 'mistake', '1');
-  await one.run(`backup saved.omnikv; undo archive --before ${String(version)} --yes`);
-  await one.run('replaced; restart; backup --no-archive; stop');
-  rmSync(one.cluster.path('data/node1'), { recursive: true });
-  await one.run('rescue saved.omnikv --skip-unreadable --yes; get key; destroy --yes');
-});
-
 it('dev and a founding node leave the files alone', async () => {
   const [port] = await freePorts(1);
   const project = new Project(SIMILAR_NAMES);
@@ -144,23 +154,6 @@ it('dev and a founding node leave the files alone', async () => {
   const address = `127.0.0.1:${port}`;
   const flags = `--members ${address} --advertise ${address} --listen ${address} --token-file token`;
   await project.serve(`run ${flags}`, /leader-ready/);
-});
-
-it('every command is either tried above or known to change no file of the directory', () => {
-  const manifest = readFileSync(new URL('../../oclif.manifest.json', import.meta.url), 'utf8');
-  const ids = Object.keys((JSON.parse(manifest) as { commands: object }).commands);
-  const known = new Set([...tried, ...WITHOUT_FILES, ...ELSEWHERE]);
-  expect(ids.filter((id) => !known.has(id))).toEqual([]);
-});
-
-it("join refuses an application's client key before it spends the invitation, even with --force", async () => {
-  const [port] = await freePorts(1);
-  const [host, app] = [new Project([]), new Project(['tls/client.pem'])];
-  await host.run(`init --nodes 1 --listen 127.0.0.1:${port}; start`);
-  const { invitation } = await host.cluster.json('invite', 'writer', 'shop');
-  for (const flags of ['', ' --force'])
-    expect(await app.run(`join ${String(invitation)}${flags}`, 73)).toMatch(/client\.pem[^]*--dir/);
-  await app.run(`join ${String(invitation)} --dir kv; put key 5 --dir kv`);
 });
 
 it("crash, pause and stop reach no other program in the node's process group", async () => {
@@ -182,4 +175,21 @@ it("crash, pause and stop reach no other program in the node's process group", a
       await ended;
     }
   }
+});
+
+// A node agrees to abandon another one only after it has missed it for 30 s, so this test comes late.
+it('the commands of a recovery leave similar names alone', async () => {
+  await one.runOnceAccepted('member abandon 2 --yes');
+  const { version } = await one.cluster.json('put', 'mistake', '1');
+  await one.run(`backup saved.omnikv; undo archive --before ${String(version)} --yes`);
+  await one.run('replaced; restart; backup --no-archive; stop');
+  rmSync(one.cluster.path('data/node1'), { recursive: true });
+  await one.run('rescue saved.omnikv --skip-unreadable --yes; get key; destroy --yes');
+});
+
+it('every command is either tried above or known to change no file of the directory', () => {
+  const manifest = readFileSync(new URL('../../../oclif.manifest.json', import.meta.url), 'utf8');
+  const ids = Object.keys((JSON.parse(manifest) as { commands: object }).commands);
+  const known = new Set([...tried, ...WITHOUT_FILES, ...ELSEWHERE]);
+  expect(ids.filter((id) => !known.has(id))).toEqual([]);
 });
