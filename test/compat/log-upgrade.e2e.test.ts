@@ -53,8 +53,8 @@ async function start(pid: number, library: Library, method: 'create' | 'open') {
   return { library, storage, server, state, apply, reader: new library.MessageReader(codec) };
 }
 
-async function runUntil(isDone: () => boolean) {
-  for (let tick = 0; tick < 150 || !isDone(); tick++) {
+async function runUntil(isDone: () => boolean, minTicks = 0) {
+  for (let tick = 0; tick < minTicks || !isDone(); tick++) {
     for (const { server, storage, library, apply } of servers.values()) {
       server.tick();
       server.durable(await storage.flush());
@@ -70,6 +70,11 @@ async function runUntil(isDone: () => boolean) {
   }
 }
 
+/** An entry that is appended during an election may be lost, so this follows each start and stop. */
+async function settle(): Promise<void> {
+  await runUntil(() => [...servers.values()].every(({ server }) => server.isSynchronised), 150);
+}
+
 it.for([true, false])(
   'no entry is lost or repeated in a mix of both releases (named: %s)',
   async (hasName) => {
@@ -77,7 +82,6 @@ it.for([true, false])(
     for (const pid of [1, 2, 3]) servers.set(pid, await start(pid, released, 'create'));
     const expected: number[] = [];
     const write = async (pid: number) => {
-      await runUntil(() => [...servers.values()].every(({ server }) => server.isSynchronised));
       servers.get(pid)!.server.append(expected.length);
       expected.push(expected.length);
       await runUntil(() =>
@@ -89,6 +93,7 @@ it.for([true, false])(
       for (const pid of [1, 2, 3]) {
         await servers.get(pid)!.storage.close();
         servers.set(pid, await start(pid, library, 'open'));
+        await settle();
         for (const writer of [1, 2, 3]) await write(writer);
       }
     };
@@ -98,6 +103,7 @@ it.for([true, false])(
       servers.delete(3);
       const missedIdx = expected.length;
       await runUntil(() => [1, 2].includes(servers.get(1)!.server.getCurrentLeader()?.pid ?? 3));
+      await settle();
       for (let count = 0; count < 4; count++) await write(1);
       await runUntil(
         () =>
@@ -105,14 +111,18 @@ it.for([true, false])(
           [...servers.values()].every(({ server }) => server.getCompactedIdx() > missedIdx),
       );
       servers.set(3, await start(3, library, 'open'));
+      await settle();
       await write(3);
     };
+    await settle();
     await write(1);
     await switchTo(current);
     await catchUpAs(released);
     await switchTo(released);
     await catchUpAs(current);
     await switchTo(current);
+    await settle();
+    await write(1);
     expect(warnings).toEqual([]);
   },
 );
