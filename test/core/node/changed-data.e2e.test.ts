@@ -18,19 +18,18 @@ import { GUARD_FILE } from '../../../src/core/base/platform/ports/index.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
-async function started(nodeCount: number): Promise<TempCluster> {
+async function started(nodeCount: number, ...selectors: string[]): Promise<TempCluster> {
   const cluster = new TempCluster('c');
   onTestFinished(() => cluster.dispose());
   await cluster.ok('init', '--nodes', `${nodeCount}`);
-  await cluster.ok('start');
+  await cluster.ok('start', ...selectors);
   return cluster;
 }
 
 describe('a node that must read a segment that was cut', () => {
   /** Node 3 lacks entries that the others have only in their segments and in their states. */
   async function withCutLeader() {
-    const cluster = await started(3);
-    await cluster.ok('stop', '3');
+    const cluster = await started(3, '1,2');
     await cluster.ok('put', 'order', 'paid');
     // This value moves the read-ahead past the first entries, and the restart empties the cache.
     await cluster.run(['put', 'large', '-'], { input: 'v'.repeat(700_000) });
@@ -49,11 +48,15 @@ describe('a node that must read a segment that was cut', () => {
     return { cluster, pid, other, putBack: () => writeFileSync(path, intact) };
   }
 
-  it('keeps its memory for a backup', async () => {
-    const { cluster } = await withCutLeader();
+  it('keeps its memory for a backup, exits when the segment is back, and then starts with all data', async () => {
+    const { cluster, pid, putBack } = await withCutLeader();
     expect((await cluster.json('stop')).error?.code).toBe('OMNIKV_UNSAVED_DATA');
     expect((await cluster.json('status')).health).toBe('noQuorum');
     await cluster.ok('backup', '../saved.omnikv', '--timeout', '5s');
+    putBack();
+    await until(() => cluster.livingProcesses().length === 1, 'the exit');
+    await cluster.ok('recover', pid);
+    expect(await cluster.ok('get', 'order')).toBe('paid');
     await cluster.ok('stop', '--force');
     await cluster.ok('restore', '../saved.omnikv', '--force', '--nodes', '1');
     await cluster.ok('start');
@@ -66,14 +69,6 @@ describe('a node that must read a segment that was cut', () => {
     expect(await cluster.ok('incr', 'later')).toBe('2');
     await cluster.ok('member', 'replace', pid);
     await cluster.ok('wait', '--for', 'synced');
-  });
-
-  it('exits when the segment is back, and then starts with all data', async () => {
-    const { cluster, pid, putBack } = await withCutLeader();
-    putBack();
-    await until(() => cluster.livingProcesses().length === 1, 'the exit');
-    await cluster.ok('recover', pid);
-    expect(await cluster.ok('get', 'order')).toBe('paid');
   });
 });
 
