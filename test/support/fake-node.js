@@ -8,7 +8,7 @@
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { machine } from '../../src/core/base/platform/machine.ts';
+import { importSource } from './import-source.js';
 
 const directory = process.argv[process.argv.indexOf('--dir') + 1];
 const pid = Number(process.argv[process.argv.indexOf('--node') + 1]);
@@ -25,16 +25,17 @@ function readBehaviour() {
 }
 
 async function start() {
+  const { machine } = await importSource('core/base/platform/machine.ts');
   const status = statSync(data, { bigint: true });
   const identity = `${status.dev}:${status.ino}`;
   await machine.guard.acquire(identity, data);
-  writeRunFile(identity);
+  writeRunFile(machine.processes.current(), identity);
 }
 
-function writeRunFile(dataIdentity) {
+function writeRunFile(own, dataIdentity) {
   const file = {
     pid,
-    ...machine.processes.current(),
+    ...own,
     dirId: readFileSync(join(data, 'IDENTITY')).subarray(40, 56).toString('hex'),
     dataIdentity,
     startedAt: new Date().toISOString(),
