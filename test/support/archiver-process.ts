@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { onTestFinished } from 'vitest';
 
 import { openCatalog } from '../../src/features/backup/archive/index.ts';
 import { cliEnvironment, RUN_JS } from './cli.ts';
@@ -28,9 +29,13 @@ export class ArchiverProcess {
   }
 
   async upToDate(): Promise<void> {
+    await this.printed('is up to date');
+  }
+
+  async printed(text: string): Promise<void> {
     await until(
-      () => this.output.includes('is up to date'),
-      () => `the archiver to be up to date:\n${this.output}`,
+      () => this.output.includes(text),
+      () => `"${text}" from the archiver:\n${this.output}`,
     );
   }
 
@@ -50,4 +55,22 @@ export class ArchiverProcess {
     this.#child.kill(signal);
     return (await this.#ended)[0];
   }
+}
+
+/** Starts an archiver for the cluster's directory until the test ends, and waits until it is up to date. */
+export async function followInTest(
+  archive: string,
+  { directory }: { readonly directory: string },
+  ...flags: readonly string[]
+): Promise<ArchiverProcess> {
+  const archiver = new ArchiverProcess(archive, [
+    '--dir',
+    directory,
+    '--interval',
+    '100ms',
+    ...flags,
+  ]);
+  onTestFinished(async () => void (await archiver.stop()));
+  await archiver.upToDate();
+  return archiver;
 }

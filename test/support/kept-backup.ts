@@ -1,8 +1,57 @@
-/** Watches the archiver of `--backup` as a user does, through `status --json`. */
+/** Clusters with an archive, whose archiver a test watches as a user does, through `status --json`. */
+
+import { onTestFinished, vi } from 'vitest';
 
 import type { BackupOverview } from '../../src/features/backup/admin/backup-overview.ts';
-import type { TempCluster } from './temp-cluster.ts';
+import { MockBucket, type Behaviour } from './mock-bucket.ts';
+import { S3_KEYS, useS3Endpoint } from './s3-server.ts';
+import { TempCluster } from './temp-cluster.ts';
 import { pace, until } from './until.ts';
+
+/** Stops the nodes first, because `destroy` waits for 15 s if they remember an archiver that has gone. */
+export async function discard(...clusters: readonly TempCluster[]): Promise<void> {
+  for (const cluster of clusters) {
+    await cluster.run(['stop']);
+    await cluster.dispose();
+  }
+}
+
+/** An empty directory for one test, with space beside it for an archive. */
+export function newCluster(): TempCluster {
+  const cluster = new TempCluster('c');
+  onTestFinished(() => discard(cluster));
+  return cluster;
+}
+
+/** Points the AWS variables at a new mock until the test ends. A cluster that is created later ends first. */
+export async function useBucket(behaviour: Behaviour = {}) {
+  const bucket = new MockBucket(behaviour);
+  const endpoint = await bucket.start();
+  useS3Endpoint(endpoint);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  return { bucket, endpoint };
+}
+
+/** The lines of a file of credentials. */
+export function keysOf(id: string): string {
+  return `AWS_ACCESS_KEY_ID=${id}\nAWS_SECRET_ACCESS_KEY=${S3_KEYS.secretKey}\n`;
+}
+
+/** Repeats a command until one of its streams has the text, and returns both. */
+export function untilPrinted(
+  cluster: TempCluster,
+  words: readonly string[],
+  text: string | RegExp,
+): Promise<string> {
+  let output = '';
+  const ask = async () => {
+    if (output !== '') await pace();
+    const { stdout, stderr } = await cluster.run(words);
+    output = stdout + stderr;
+    return (typeof text === 'string' ? output.includes(text) : text.test(output)) && output;
+  };
+  return until(ask, () => `${text} from omnikv ${words.join(' ')}:\n${output}`);
+}
 
 export async function backupIn(cluster: TempCluster): Promise<BackupOverview> {
   return (await cluster.json('status', '--timeout', '5s')).backup as BackupOverview;
@@ -16,7 +65,7 @@ export async function untilArchiver(
 ): Promise<number> {
   let seen: BackupOverview['archiver'] = null;
   const ask = async () => {
-    await pace();
+    if (seen !== null) await pace();
     seen = (await backupIn(cluster)).archiver;
     return seen?.state === state && seen.osPid !== oldPid && (seen.osPid ?? Number.NaN);
   };

@@ -12,6 +12,11 @@ import type { TempCluster } from './temp-cluster.ts';
 import { until } from './until.ts';
 
 const STEPWISE = fileURLToPath(new URL('stepwise-rescue.js', import.meta.url));
+/** The options of Node.js with which `omnikv rescue` waits for only a second of silence. */
+export const SHORT_SILENCE = [
+  '--require',
+  fileURLToPath(new URL('short-silence.cjs', import.meta.url)),
+];
 
 /** No other test may use the loopback address `ip`, because the probes must find its ports closed. */
 export async function startHosts(hosts: readonly TempCluster[], ip: string): Promise<string[]> {
@@ -76,6 +81,11 @@ export async function rescueUntil(host: TempCluster, step: string, options = {})
 /** Runs a whole rescue with a short silence, and returns its outcome or its error. */
 export async function rescueQuickly(host: TempCluster, options = {}): Promise<string> {
   return await (await rescueUntil(host, 'none', options)).finish();
+}
+
+/** Runs a command line with `rescue` in it, with a short silence. */
+export function rescueSoon(host: TempCluster, words: readonly string[], input?: string) {
+  return host.run(words, { input, nodeOptions: SHORT_SILENCE, timeoutMs: 200_000 });
 }
 
 /** Runs a line in a shell on the host, and requires this exit status. */

@@ -15,22 +15,28 @@ import {
 import { afterAll, expect, it, vi } from 'vitest';
 
 import { ArchiverProcess } from '../../support/archiver-process.ts';
-import { advised, clusterIdOf, paste, rescueUntil } from '../../support/rescue-hosts.ts';
+import { discard, untilPrinted } from '../../support/kept-backup.ts';
+import { filledIn, printedIn } from '../../support/printed-command.ts';
+import {
+  advised,
+  clusterIdOf,
+  paste,
+  rescueSoon,
+  rescueUntil,
+} from '../../support/rescue-hosts.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
-import { until } from '../../support/until.ts';
 
 const [cluster, safe] = [new TempCluster(), new TempCluster()];
 const [archive, keyFile, backup] = [safe.path('archive'), safe.path('key'), safe.path('backup')];
 let archiver: ArchiverProcess | undefined;
 
-// A test starts many processes, and a rescue waits until the archive has been quiet for 30 s.
+// A test starts many processes, and the first rescue waits until the archive has been quiet for 30 s.
 vi.setConfig({ testTimeout: 600_000 });
 
 afterAll(async () => {
   await archiver?.stop();
-  // The cluster's own archiver writes to `safe` until the cluster is destroyed.
-  await cluster.dispose();
-  await safe.dispose();
+  // The cluster's own archiver writes to `safe` until the cluster has stopped.
+  await discard(cluster, safe);
 });
 
 async function startArchiver(): Promise<void> {
@@ -41,6 +47,12 @@ async function startArchiver(): Promise<void> {
 async function lose(...pids: readonly number[]): Promise<void> {
   await cluster.ok('crash', pids.join());
   for (const pid of pids) rmSync(cluster.path('data', `node${pid}`), { recursive: true });
+}
+
+async function rescue(status: number, ...words: readonly string[]) {
+  const result = await rescueSoon(cluster, words);
+  expect(result.status, result.stderr).toBe(status);
+  return result;
 }
 
 it('brings back three nodes with their settings, the archived writes, the users and the gateway', async () => {
@@ -58,16 +70,15 @@ it('brings back three nodes with their settings, the archived writes, the users 
   await startArchiver();
   await cluster.ok('crash', '1');
   const { version } = await cluster.json('put', 'late', '1');
-  const exported = () => safe.ok('export', archive, '--key-file', keyFile, '--native-only');
-  await until(async () => (await exported()).includes('"late"'), 'the last write');
+  await untilPrinted(safe, ['export', archive, '--key-file', keyFile, '--native-only'], '"late"');
   await lose(2, 3);
 
   const key = readFileSync(keyFile, 'utf8');
-  const rescue = advised(await cluster.run(['status']), 'rescue');
-  const locked = await paste(cluster, `${rescue} ${backup}`, 69);
+  const line = advised(await cluster.run(['status']), 'rescue');
+  const locked = await paste(cluster, `${line} ${backup}`, 69);
   expect(locked.stderr).not.toContain('watching');
   const withFile = await paste(cluster, advised(locked, '--stdin'), 69, key);
-  const misspelt = await paste(cluster, `${rescue} misspelt --stdin`, 69, key);
+  const misspelt = await paste(cluster, `${line} misspelt --stdin`, 69, key);
   expect(misspelt.stderr).not.toContain('omnikv rescue');
   const plan = await paste(cluster, advised(withFile, 'rescue'), 64, key);
   expect(plan.stdout).toMatch(/nodes 2 and 3 is gone.*All locks are lost/s);
@@ -92,8 +103,8 @@ it('keeps a saved disk in the command that goes on without the archive', async (
   await cluster.ok('crash', '2');
   renameSync(cluster.path('data', 'node2'), safe.path('disk'));
   await lose(3);
-  const refusal = await paste(cluster, `omnikv rescue --from ${safe.path('disk')} --yes`, 69);
-  await paste(cluster, advised(refusal, '--skip-unreadable'));
+  const refusal = await rescue(69, 'rescue', '--from', safe.path('disk'), '--yes');
+  await rescue(0, ...printedIn(refusal, /--skip-unreadable/));
   expect(await cluster.ok('get', 'later')).toBe('2');
 });
 
@@ -103,7 +114,7 @@ it('reports once what a killed command has done, and starts its nodes', async ()
   const first = await rescueUntil(cluster, 'rename 1');
   expect(first.output).toMatch(/committed.json\nreached\n$/);
   await first.kill();
-  expect(JSON.parse((await paste(cluster, 'omnikv rescue --json')).stdout)).toMatchObject({
+  expect(await cluster.json('rescue')).toMatchObject({
     outcome: 'restored',
     clusterId: clusterIdOf(cluster),
     predecessors: [oldId, expect.any(String), expect.any(String)],
@@ -118,8 +129,8 @@ it('reports once what a killed command has done, and starts its nodes', async ()
 it('takes a backup file if no node is left', async () => {
   await cluster.ok('backup', safe.path('latest'));
   await lose(1, 2, 3);
-  const line = advised(await paste(cluster, 'omnikv rescue --yes', 69), 'BACKUP');
-  await paste(cluster, line.replace('BACKUP', safe.path('latest')));
+  const words = printedIn(await rescue(69, 'rescue', '--yes'), /BACKUP/);
+  await rescue(0, ...filledIn(words, { BACKUP: safe.path('latest') }));
   expect(await cluster.ok('get', 'later')).toBe('2');
 });
 
@@ -128,7 +139,7 @@ it('keeps a source that is stored in data/rescue/', async () => {
   const source = cluster.path('data', 'rescue', 'node2');
   cpSync(cluster.path('data', 'node2'), source, { recursive: true });
   for (const pid of [1, 2, 3]) rmSync(cluster.path('data', `node${pid}`), { recursive: true });
-  await cluster.ok('rescue', '--from', source, '--skip-unreadable', '--yes');
+  await rescue(0, 'rescue', '--from', source, '--skip-unreadable', '--yes');
   expect(await cluster.ok('get', 'later')).toBe('2');
   expect(readdirSync(source)).toContain('IDENTITY');
 });
@@ -145,10 +156,9 @@ it('takes the writes from an archive that was turned on while the survivor was d
   await cluster.ok('crash', '3');
   await cluster.ok('start', '1,2', '--backup', safe.path('unreported'));
   await cluster.ok('put', 'archived', '3');
-  const exported = async () => (await safe.run(['export', 'unreported', '--native-only'])).stdout;
-  await until(async () => (await exported()).includes('"archived"'), 'the last write');
+  await untilPrinted(safe, ['export', 'unreported', '--native-only'], '"archived"');
   await cluster.ok('stop');
   for (const pid of [1, 2]) rmSync(cluster.path('data', `node${pid}`), { recursive: true });
-  await cluster.ok('rescue', '--skip-unreadable', '--yes');
+  await rescue(0, 'rescue', '--skip-unreadable', '--yes');
   expect(await cluster.ok('get', 'archived')).toBe('3');
 });
