@@ -1,25 +1,34 @@
+/** What the nodes remember of the archivers that run by themselves. The tests build on each other. */
+
 import { rmSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 
-import { ArchiverProcess } from '../../support/archiver-process.ts';
+import { followInTest } from '../../support/archiver-process.ts';
+import { discard, newCluster, untilPrinted } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
-import { until } from '../../support/until.ts';
 
-it('a cluster expects its archive after a restart and a restore, until an admin gives it up', async () => {
-  const [cluster, restored] = [new TempCluster('c'), new TempCluster('c')];
-  for (const each of [cluster, restored]) onTestFinished(() => each.dispose());
+const cluster = new TempCluster('c');
+const [old, next] = [cluster.path('../old'), cluster.path('../next')];
+const LOST = 'its earlier archive is lost';
+
+afterAll(() => discard(cluster));
+
+it('a cluster expects its archive after a restart', async () => {
   await cluster.ok('init', '--nodes', '1');
   await cluster.ok('start');
   expect(await cluster.json('status')).toMatchObject({ archive: null });
-  const archiver = new ArchiverProcess(cluster.path('../archive'), ['--dir', cluster.directory]);
-  onTestFinished(async () => void (await archiver.stop()));
-  const isReported = async () => (await cluster.ok('status')).includes('archive: had every write');
-  await until(isReported, 'the first report');
+  const archiver = await followInTest(old, cluster);
+  await untilPrinted(cluster, ['status'], 'archive: had every write');
+  expect(await cluster.ok('status')).toContain('no gaps');
+  expect(archiver.output).not.toContain(LOST);
   await archiver.stop('SIGTERM');
   await cluster.ok('restart');
-  await until(isReported, 'the report from before the restart');
+  await untilPrinted(cluster, ['status'], 'archive: had every write');
+});
 
-  await restored.ok('restore', cluster.path('../archive'), '--nodes', '1', '--dir', '.');
+it('a restored cluster expects an archive, until an admin gives it up', async () => {
+  const restored = newCluster();
+  await restored.ok('restore', old, '--nodes', '1', '--dir', '.');
   await restored.ok('start');
   const status = await restored.statusOnce(0);
   expect(status).toMatchObject({ health: 'healthy', archive: { isInherited: true, ageMs: null } });
@@ -34,42 +43,21 @@ it('a cluster expects its archive after a restart and a restore, until an admin 
   expect(await restored.ok('metrics')).toContain('\nomnikv_archive_expected 0\n');
 });
 
+it('counts a gap if the location was emptied while its archiver was stopped (Y27)', async () => {
+  rmSync(old, { recursive: true });
+  const archiver = await followInTest(old, cluster);
+  expect(await cluster.ok('status')).toContain('1 gap');
+  expect(archiver.output).toContain(LOST);
+  await archiver.stop('SIGTERM');
+});
+
 it('lists two archives, and forgets the one that an admin names', async () => {
-  const cluster = new TempCluster('c');
-  onTestFinished(() => cluster.dispose());
-  await cluster.ok('init', '--nodes', '1');
-  await cluster.ok('start');
-  const [old, next] = [cluster.path('../old'), cluster.path('../next')];
-  const archivers = [old, next].map(
-    (path) => new ArchiverProcess(path, ['--dir', cluster.directory]),
-  );
-  for (const archiver of archivers) onTestFinished(async () => void (await archiver.stop()));
-  const areListed = async () => {
-    const status = await cluster.ok('status');
-    return [old, next].every((path) => status.includes(`archive ${path}: had every write`));
-  };
-  await until(areListed, 'both reports');
-  await archivers[0]!.stop('SIGTERM');
+  await followInTest(next, cluster);
+  for (const path of [old, next])
+    await untilPrinted(cluster, ['status'], `archive ${path}: had every write`);
   await expect(cluster.ok('backup', 'typo', '--no-archive')).rejects.toThrow(/know no archive/);
   await cluster.ok('backup', old, '--no-archive');
   await cluster.ok('restart');
   const archives = [{ location: { path: next } }];
   expect(await cluster.json('status')).toMatchObject({ archive: { archives } });
-});
-
-it('counts a gap if the location was emptied while its archiver was stopped (Y27)', async () => {
-  const cluster = new TempCluster('c');
-  onTestFinished(() => cluster.dispose());
-  await cluster.ok('init', '--nodes', '1');
-  await cluster.ok('start');
-  const location = cluster.path('../archive');
-  for (const gaps of ['no gaps', '1 gap']) {
-    rmSync(location, { recursive: true, force: true });
-    const archiver = new ArchiverProcess(location, ['--dir', cluster.directory]);
-    onTestFinished(async () => void (await archiver.stop()));
-    await archiver.upToDate();
-    expect(await cluster.ok('status')).toContain(gaps);
-    expect(archiver.output.includes('its earlier archive is lost')).toBe(gaps === '1 gap');
-    await archiver.stop('SIGTERM');
-  }
 });

@@ -2,46 +2,46 @@
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 import { codeBlocks } from '../../support/console-examples.ts';
-import { backupIn, untilArchiver } from '../../support/kept-backup.ts';
-import { MockBucket } from '../../support/mock-bucket.ts';
+import {
+  backupIn,
+  keysOf,
+  newCluster,
+  untilArchiver,
+  useBucket,
+} from '../../support/kept-backup.ts';
+import { MockBucket, type Behaviour } from '../../support/mock-bucket.ts';
 import { S3_KEYS, useS3Endpoint } from '../../support/s3-server.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
+import { until } from '../../support/until.ts';
 
 const PLACE = 's3://acme-backups/shop';
 
-const keysOf = (id: string): string =>
-  `AWS_ACCESS_KEY_ID=${id}\nAWS_SECRET_ACCESS_KEY=${S3_KEYS.secretKey}\n`;
-
-async function setUp() {
-  const [cluster, bucket] = [new TempCluster('c'), new MockBucket({ readOnlyKeyId: 'reader' })];
-  const endpoint = await bucket.start();
-  useS3Endpoint(endpoint);
-  onTestFinished(() => void vi.unstubAllEnvs());
-  onTestFinished(() => cluster.dispose());
+async function setUp(behaviour: Behaviour = { readOnlyKeyId: 'reader' }) {
+  const { bucket, endpoint } = await useBucket(behaviour);
+  const cluster = newCluster();
   await cluster.ok('init', '--nodes', '1');
   const failureOf = async (...words: string[]) => (await cluster.json(...words)).error?.message;
   return { cluster, bucket, endpoint, failureOf };
 }
 
 it('ends each command if a file of the backup never answers, as on a dead mount', async () => {
-  const { cluster, failureOf } = await setUp();
+  const { cluster } = await setUp();
   await cluster.ok('keygen', 'key');
   await cluster.ok('start', '--backup', '../archive', '--backup-key-file', 'key');
   const osPid = await untilArchiver(cluster, 'running');
   rmSync(cluster.path('key'));
   execFileSync('mkfifo', [cluster.path('key')]);
 
-  const [restart, ...failures] = await Promise.all([
-    cluster.run(['restart']),
-    failureOf('restart', 'backup'),
-    failureOf('start', 'backup', '--backup', '../other'),
-    failureOf('config'),
-  ]);
-  expect(restart.status).toBe(0);
-  for (const text of [restart.stderr, ...failures]) expect(text).toContain('no answer');
+  // Each command has its own process, so that all four wait out the trial's timeout together.
+  const results = await Promise.all(
+    ['restart', 'restart backup', 'start backup --backup ../other', 'config'].map((line) =>
+      cluster.run(line.split(' '), { process: 'own' }),
+    ),
+  );
+  expect(results.map(({ status }) => status === 0)).toEqual([true, false, false, false]);
+  for (const { stderr } of results) expect(stderr).toMatch(/no\s+answer/);
   expect((await backupIn(cluster)).archiver).toMatchObject({ osPid });
 });
 
@@ -133,4 +133,50 @@ it("runs the manual's example for a bucket as it is printed", async () => {
   expect(readFileSync(cluster.path('config/backup.toml'), 'utf8')).toMatch(/^key_file/m);
   await run('omnikv entries ');
   expect(await cluster.ok('export', PLACE, '--key-file', 'backup.key')).toContain('alice');
+});
+
+it('reaches the same bucket from another terminal, stores no secret, and adopts new credentials', async () => {
+  const { bucket } = await useBucket({ validKeyId: 'first' });
+  const cluster = newCluster();
+  writeFileSync(cluster.path('../aws'), keysOf('first'));
+  await cluster.ok(
+    'init',
+    '--nodes',
+    '1',
+    '--backup',
+    PLACE,
+    '--backup-credentials-file',
+    '../aws',
+  );
+  const other = new MockBucket({});
+  useS3Endpoint(await other.start());
+  await cluster.ok('start');
+  await untilArchiver(cluster, 'running');
+  bucket.behaviour.validKeyId = 'second';
+  writeFileSync(cluster.path('../aws'), keysOf('second'));
+  await until(
+    () => bucket.calls.some(({ headers }) => headers.authorization?.includes('=second/')),
+    'the new key',
+  );
+  expect(other.calls).toEqual([]);
+  for (const name of ['config/backup.toml', 'run/backup.state', 'logs/backup.log'])
+    expect(readFileSync(cluster.path(name), 'utf8')).not.toContain(S3_KEYS.secretKey);
+});
+
+it('keeps an inherited secret through wrong settings, and takes a pasted one from a rescue', async () => {
+  const { cluster } = await setUp({ validKeyId: S3_KEYS.accessKey });
+  const turnOn = ['start', 'backup', '--backup', PLACE];
+  await cluster.ok('start');
+  await cluster.ok(...turnOn);
+  const osPid = await untilArchiver(cluster, 'running');
+
+  for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY']) vi.stubEnv(name, undefined);
+  writeFileSync(cluster.path('../aws'), keysOf('wrong'));
+  expect((await cluster.json(...turnOn, '--backup-credentials-file', '../aws')).ok).toBe(false);
+  expect((await backupIn(cluster)).archiver).toMatchObject({ state: 'running', osPid });
+
+  await cluster.ok('stop');
+  const input = keysOf(S3_KEYS.accessKey);
+  expect(await cluster.run(['rescue', '--yes', '--stdin'], { input })).toMatchObject({ status: 0 });
+  await untilArchiver(cluster, 'running');
 });
