@@ -4,12 +4,15 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 
-import { readSavedAuthority } from '../../../src/features/backup/snapshots/index.ts';
+import { openCatalog } from '../../../src/features/backup/archive/index.ts';
+import { awaitArchive } from '../../../src/features/backup/archive/recent-flushes.ts';
+import { readKeyFile } from '../../../src/features/backup/object-store/index.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
 import { envelopeOf } from '../../support/cli.ts';
-import { advised, clusterIdOf, paste, rescueQuickly } from '../../support/rescue-hosts.ts';
+import { printedIn } from '../../support/printed-command.ts';
+import { advised, clusterIdOf, paste, rescueSoon } from '../../support/rescue-hosts.ts';
 import { RotationDrill } from '../../support/rotation-drill.ts';
-import { until } from '../../support/until.ts';
+import { DEADLINE_MS } from '../../support/until.ts';
 
 vi.setConfig({ testTimeout: 400_000 });
 
@@ -17,22 +20,28 @@ const drill = new RotationDrill('127.0.0.170');
 const { db1 } = drill;
 const [safe, laptop] = [drill.newDirectory(), drill.newDirectory()];
 const [archive, keyFile, temporary] = [safe.path('archive'), safe.path('key'), safe.path('tmp')];
+const FOLLOW = ['--dir', db1.directory, '--key-file', keyFile, '--interval', '100ms'];
 const KEY_COUNT = 4;
 let archiver: ArchiverProcess;
 
 async function rehearse(tls: string, { source = archive, place = laptop, maxLag = '1h' } = {}) {
   const saved = ['--keep-authority', safe.path(tls), '--key-file', keyFile];
   const words = [source, ...saved, '--max-lag', maxLag];
-  const options = { process: 'own', environment: { TMPDIR: temporary } } as const;
-  const result = await place.run(['rescue', ...words, '--dry-run', '--json'], options);
+  // The shared process of the commands gets this process's variables.
+  vi.stubEnv('TMPDIR', temporary);
+  const result = await place
+    .run(['rescue', ...words, '--dry-run', '--json'])
+    .finally(() => vi.unstubAllEnvs());
   expect(readdirSync(temporary)).toEqual([]);
   return { status: result.status, ...envelopeOf(result) };
 }
 
 async function untilArchived(value: string): Promise<void> {
-  await db1.ok('put', 'marker', value);
-  const exported = () => safe.ok('export', archive, '--key-file', keyFile, '--native-only');
-  await until(async () => (await exported()).includes(`"${value}"`), 'the archive', 120_000);
+  const { version } = await db1.json('put', 'marker', value);
+  // An export would decrypt the large values at each poll.
+  const catalog = await openCatalog(archive, await readKeyFile(keyFile));
+  const options = { timeoutMs: DEADLINE_MS, signal: new AbortController().signal };
+  expect(await awaitArchive(catalog, ({ toIdx }) => toIdx >= Number(version), options)).toBe(true);
 }
 
 function filesOf(directory: string): string[] {
@@ -46,7 +55,7 @@ beforeAll(async () => {
   await drill.found();
   await safe.ok('keygen', keyFile);
   cpSync(db1.path('tls'), safe.path('old'), { recursive: true });
-  archiver = new ArchiverProcess(archive, ['--dir', db1.directory, '--key-file', keyFile]);
+  archiver = new ArchiverProcess(archive, FOLLOW);
   await archiver.upToDate();
   // A snapshot splits both of the large values.
   const redis = new Redis({ path: db1.path('run', 'redis.sock'), db: 3, password: 'secret' });
@@ -102,7 +111,7 @@ it('changes no object, and fails for a damaged one', async () => {
   const source = safe.path('copy');
   await archiver.stop('SIGTERM');
   cpSync(archive, source, { recursive: true });
-  archiver = new ArchiverProcess(archive, ['--dir', db1.directory, '--key-file', keyFile]);
+  archiver = new ArchiverProcess(archive, FOLLOW);
   const contents = () => filesOf(source).map((path) => [path, readFileSync(path, 'latin1')]);
   const before = JSON.stringify(contents());
   expect((await rehearse('old', { source })).status).toBe(0);
@@ -139,12 +148,17 @@ it('leads from a stale tls/ to a new authority, and invites each client with its
   const input = [safe.path('old/ca.pem'), safe.path('old/ca.key'), keyFile]
     .map((path) => readFileSync(path, 'utf8'))
     .join('');
-  const line = `omnikv rescue ${archive} --advertise ${drill.addressOf(db1)} --stdin --yes`;
-  const foreign = await paste(next, `${line} --keep-authority ${safe.path('other')}`, 78, input);
-  expect(foreign.stderr).toContain("not known to be this cluster's");
+  const rescue = async (status: number, ...words: string[]) => {
+    const result = await rescueSoon(next, words, input);
+    expect(result.status, result.stderr).toBe(status);
+    return result;
+  };
+  const words = ['rescue', archive, '--advertise', drill.addressOf(db1), '--stdin', '--yes'];
+  const other = ['--keep-authority', safe.path('other')];
+  expect((await rescue(78, ...words, ...other)).stderr).toContain("not known to be this cluster's");
   expect(readdirSync(next.directory)).toEqual([]);
-  const refused = await paste(next, line, 78, input);
-  const { stdout, stderr } = await paste(next, advised(refused, '--new-authority'), 0, input);
+  const refused = await rescue(78, ...words);
+  const { stdout, stderr } = await rescue(0, ...printedIn(refused, /omnikv.*--new-authority/));
   expect(stdout).toContain('These clients must join again: ada, shop.');
   expect(stderr).not.toContain('follow by themselves');
 
@@ -161,10 +175,9 @@ it('leads from a stale tls/ to a new authority, and invites each client with its
   const authority = readFileSync(next.path('tls', 'ca.pem'), 'utf8');
   await next.ok('stop');
   rmSync(next.path('data', 'node1'), { recursive: true });
-  const options = { archive: safe.path('next.omnikv'), skipsUnreadable: true };
-  const other = readSavedAuthority(safe.path('other'));
-  expect(await rescueQuickly(next, { ...options, authority: other })).toContain('not known to be');
-  expect(await rescueQuickly(next, { ...options, isAuthorityNew: true })).toMatch(/^restored/);
+  const fromFile = ['rescue', safe.path('next.omnikv'), '--skip-unreadable', '--yes'];
+  expect((await next.json(...fromFile, ...other)).error?.message).toContain('not known to be');
+  await next.ok(...fromFile, '--new-authority');
   await next.ok('start');
   expect(readFileSync(next.path('tls', 'ca.pem'), 'utf8')).not.toBe(authority);
   await drill
