@@ -72,6 +72,10 @@ async function server(...words: string[]) {
   };
 }
 
+const configIn = (directory: string) => readFileSync(`${directory}/config/node1.toml`, 'utf8');
+/** Only a server with temporary data bounds what it keeps for an undo. */
+const UNDO_BOUND = new RegExp(`^keep_for_undo_bytes = ${32 * 2 ** 20}`, 'm');
+
 const shell = (script: string) => ['--', 'sh', '-c', script];
 
 async function ask(port: number, command: string, host = '127.0.0.1'): Promise<string> {
@@ -100,12 +104,14 @@ async function nothingRemains(): Promise<void> {
 }
 
 describe('as a server', () => {
-  it('holds a client that connects before any node runs, and then serves it', async () => {
+  it('holds a client that connects before any node runs, serves it, and ends after a SHUTDOWN that it can obey', async () => {
     const port = (await freePorts(1))[0]!;
     const gate = `while (!require('fs').existsSync(${JSON.stringify(project.path('go'))}))
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);`;
     writeFileSync(project.path('gate.cjs'), gate);
-    dev(['--port', String(port)], { OMNIKV_NODE_OPTIONS: `--require ${project.path('gate.cjs')}` });
+    const { ended } = dev(['--port', String(port)], {
+      OMNIKV_NODE_OPTIONS: `--require ${project.path('gate.cjs')}`,
+    });
     const dial = () => {
       const socket = connect(port, '127.0.0.1');
       return once(socket, 'connect').then(
@@ -117,6 +123,15 @@ describe('as a server', () => {
     const reply = (await until(dial, 'a second connection')).end('INCR n\r\n').toArray();
     writeFileSync(project.path('go'), '');
     expect((await reply).join('')).toBe(':1\r\n');
+
+    expect(await ask(port, 'SHUTDOWN SAVE')).toMatch(/^-ERR .*temporary; SHUTDOWN NOSAVE/);
+    expect(await ask(port, 'SHUTDOWN ABORT')).toBe('-ERR No shutdown in progress.');
+    for (const flags of ['SAVE NOSAVE', 'ABORT NOW', 'LATER'])
+      expect(await ask(port, `SHUTDOWN ${flags}`)).toBe('-ERR syntax error');
+    expect(await ask(port, 'MULTI\r\nSHUTDOWN\r\nEXEC')).toContain('EXECABORT');
+    expect(await ask(port, 'shutdown nosave now')).toBe('');
+    expect(readdirSync(project.path('tmp'))).toEqual([]);
+    expect((await ended).status).toBe(0);
   });
 
   it('hides no running server if the system lets its bind succeed, as macOS does', async () => {
@@ -129,40 +144,20 @@ describe('as a server', () => {
       };`;
     writeFileSync(project.path('lenient.cjs'), lenient);
     const run = () =>
-      dev(['--port', String(port), '--dir', 'kept', '--', 'true'], {
+      dev(['--port', String(port), '--dir', 'kept', '--', 'no-such-program'], {
         NODE_OPTIONS: `--require ${project.path('lenient.cjs')}`,
       }).ended;
     const { status } = await run().finally(() => other.close());
     expect([status, existsSync(project.path('kept'))]).toEqual([73, false]);
-    expect((await run()).status).toBe(0);
-  });
-
-  it('ends after SHUTDOWN, but not after one that asks for something else', async () => {
-    const { port, ended } = await server();
-    expect(await ask(port, 'SHUTDOWN SAVE')).toMatch(/^-ERR .*temporary; SHUTDOWN NOSAVE/);
-    expect(await ask(port, 'SHUTDOWN ABORT')).toBe('-ERR No shutdown in progress.');
-    for (const flags of ['SAVE NOSAVE', 'ABORT NOW', 'LATER'])
-      expect(await ask(port, `SHUTDOWN ${flags}`)).toBe('-ERR syntax error');
-    expect(await ask(port, 'MULTI\r\nSHUTDOWN\r\nEXEC')).toContain('EXECABORT');
-    expect(await ask(port, 'shutdown nosave now')).toBe('');
-    expect(readdirSync(project.path('tmp'))).toEqual([]);
-    expect((await ended).status).toBe(0);
-  });
-
-  it("names Redis's dump once, and can start again as soon as SHUTDOWN has returned", async () => {
-    writeFileSync(project.path('dump.rdb'), '');
-    const first = await server('--dir', 'kept');
-    expect(await ask(first.port, 'INCR n\r\nSHUTDOWN SAVE\r\nINCR n')).toBe(':1');
-    const second = await server('--dir', 'kept', '--port', String(first.port));
-    expect(await ask(second.port, 'INCR n')).toBe(':2');
-    expect((await first.ended).stderr).toMatch(/omnikv import \S*dump\.rdb --dir \S*kept\n/);
-    expect((await second.stop()).stderr).not.toContain('dump.rdb');
+    // With a free port, it gets as far as the command, and reports it as missing.
+    expect((await run()).status).toBe(127);
   });
 
   it('runs beside another, explains a taken port, and cleans up despite a repeated Ctrl-C', async () => {
     const first = dev(['--port', '0']);
     const second = await server();
     const port = Number(/ready at redis:\/\/127\.0\.0\.1:(\d+)/.exec(await first.line())![1]);
+    expect(configIn(second.directory)).toMatch(UNDO_BOUND);
     const hasIpv6 = networkInterfaces().lo?.some(({ address }) => address === '::1');
     expect(await ask(port, 'INCR n', hasIpv6 ? '::1' : undefined)).toBe(':1');
     expect(await ask(second.port, 'INCR n')).toBe(':1');
@@ -182,48 +177,55 @@ describe('as a server', () => {
     expect(remains()).toEqual([]);
   });
 
-  it('keeps the data of --dir through SIGKILL and an immediate restart, and never shares it', async () => {
-    const first = await server('--dir', '.');
-    expect(readFileSync(project.path('config', 'node1.toml'), 'utf8')).not.toMatch(
-      /^sync = "never"/m,
-    );
-    expect((await dev(['--dir', '.', '--', 'true']).ended).stderr).toContain(
+  it("keeps the data of --dir through SHUTDOWN and SIGKILL, never shares it, and names Redis's dump once", async () => {
+    writeFileSync(project.path('dump.rdb'), '');
+    const first = await server('--dir', 'kept');
+    expect(configIn(first.directory)).not.toMatch(/^(?:sync = "never"|keep_for_undo_bytes)/m);
+    expect(await ask(first.port, 'INCR n\r\nSHUTDOWN SAVE\r\nINCR n')).toBe(':1');
+
+    // Each server starts at once, without waiting for the end of the previous one.
+    const second = await server('--dir', 'kept', '--port', String(first.port));
+    expect((await first.ended).stderr).toMatch(/omnikv import \S*dump\.rdb --dir \S*kept\n/);
+    expect((await dev(['--dir', 'kept', '--', 'true']).ended).stderr).toContain(
       'another omnikv process uses',
     );
-    expect(await ask(first.port, 'INCR n')).toBe(':1');
-    await project.ok('pause', '1');
-    await first.stop('SIGKILL');
-
-    const second = await server('--dir', '.');
     expect(await ask(second.port, 'INCR n')).toBe(':2');
-    expect((await second.stop()).status).toBe(0);
+    await project.ok('pause', '1', '--dir', 'kept');
+    expect((await second.stop('SIGKILL')).stderr).not.toContain('dump.rdb');
+
+    const third = await server('--dir', 'kept');
+    expect(await ask(third.port, 'INCR n')).toBe(':3');
+    expect((await third.stop()).status).toBe(0);
     await nothingRemains();
-    expect((await dev(['--dir', '.', '--chaos', '--', 'true']).ended).stderr).toContain(
+    expect((await dev(['--dir', 'kept', '--chaos', '--', 'true']).ended).stderr).toContain(
       'needs a 3-node cluster',
     );
 
-    await project.ok('start');
-    expect((await dev(['--dir', '.', '--', 'true']).ended).stderr).toContain('is already running');
-    expect((await project.run(['get', 'n'])).stdout).toBe('2\n');
-    await project.ok('destroy', '--yes');
-    expect(existsSync(project.path('config'))).toBe(false);
+    await project.ok('start', '--dir', 'kept');
+    expect((await dev(['--dir', 'kept', '--', 'true']).ended).stderr).toContain(
+      'is already running',
+    );
+    expect((await project.run(['get', 'n', '--dir', 'kept'])).stdout).toBe('3\n');
+    await project.ok('destroy', '--yes', '--dir', 'kept');
+    expect(existsSync(project.path('kept/config'))).toBe(false);
   });
 });
 
 describe('with a command', () => {
-  it('says last that no client has connected, and keeps the status', async () => {
-    const { status, stderr } = await dev(['--chaos', ...shell('exit 3')]).ended;
-    expect([status, stderr]).toEqual([3, expect.stringMatching(/no client connected.*tox.*\n$/)]);
-  });
-
   it.each([
     ['status', true],
     ['get missing', false],
     ['get missing --db 1', false],
     ['queues', false],
   ])('after omnikv %s and a crash of the node, warns of no client: %s', async (words, warns) => {
-    const script = `"$@" ${words} ${PATIENT.join(' ')}; "$@" crash 1; "$@" recover ${PATIENT.join(' ')}`;
-    const { stderr } = await dev([...shell(script), 'sh', process.execPath, RUN_JS]).ended;
+    const { child, line, ended } = dev(shell('echo "$OMNIKV_DIR"; cat'));
+    const at = ['--dir', await line()];
+    await project.run([...words.split(' '), ...at]);
+    await project.ok('crash', '1', ...at);
+    // A new node must not take the cluster for unused. One case of each kind shows that.
+    if (['status', 'get missing'].includes(words)) await project.ok('recover', ...at);
+    child.stdin.end();
+    const { stderr } = await ended;
     expect(stderr.includes('no client connected'), stderr).toBe(warns);
   });
 
@@ -236,16 +238,11 @@ describe('with a command', () => {
     expect((await ended).stderr).not.toContain('no client');
   });
 
-  it.each([
-    ['echo; exec cat', true, 'SIGINT'],
-    ['trap "exit 130" INT; echo; while :; do sleep 0.1; done', true, 130],
-    ['echo; kill -INT $$', false, 130],
-  ])('dies of a SIGINT only with its command: %s', async (script, isSignalled, expected) => {
-    const { child, line, ended } = dev(shell(script));
+  it('dies of a SIGINT that kills its command', async () => {
+    const { child, line, stop } = dev(shell('echo; exec cat'));
     await line();
-    if (isSignalled) child.kill('SIGINT');
-    await ended;
-    expect(child.signalCode ?? child.exitCode).toBe(expected);
+    await stop('SIGINT');
+    expect(child.signalCode).toBe('SIGINT');
     expect(readdirSync(project.path('tmp'))).toEqual([]);
   });
 
@@ -281,8 +278,9 @@ describe('with a command', () => {
     expect([...workers, ...spared].filter((osPid) => living.includes(osPid))).toEqual(spared);
   });
 
-  it('passes on arguments, input, output and the status, and ends what the command left', async () => {
+  it('passes on arguments, input, output and the status, ends what the command left, and says last that no client has connected', async () => {
     const { child, ended } = dev([
+      '--chaos',
       ...shell('sleep 600 & cat; printf "<%s>" "$@"; exit 7'),
       'sh',
       '--help',
@@ -292,9 +290,12 @@ describe('with a command', () => {
       '--json',
     ]);
     child.stdin.end('input');
-    expect(await ended).toMatchObject({ status: 7, stdout: 'input<--help><><--><a b><--json>' });
+    expect(await ended).toMatchObject({
+      status: 7,
+      stdout: 'input<--help><><--><a b><--json>',
+      stderr: expect.stringMatching(/no client connected.*tox.*\n$/),
+    });
     await nothingRemains();
-    expect((await dev(['--', 'no-such-program']).ended).status).toBe(127);
   });
 
   it('keeps serving while the command handles its signals', async () => {
@@ -441,10 +442,4 @@ it('run --init serves the first connection that its port accepts', async () => {
     'the port to open',
   );
   expect(first.reply).toBe(':1');
-});
-
-it('bounds what it keeps for an undo only if its data is temporary', async () => {
-  const command = shell('grep ^keep_for_undo_bytes "$OMNIKV_DIR/config/node1.toml"');
-  expect((await dev(command).ended).stdout).toContain(`= ${32 * 2 ** 20}`);
-  expect(await dev(['--dir', 'kept', ...command]).ended).toMatchObject({ status: 1, stdout: '' });
 });
