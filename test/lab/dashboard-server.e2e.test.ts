@@ -25,10 +25,11 @@ beforeAll(async () => {
   await cluster.ok('init', '--nodes', '3');
   await cluster.ok('start');
 });
-afterEach(async () => {
-  for (const run of running) await run.end('SIGKILL');
-});
 afterAll(async () => await cluster.dispose());
+
+async function endAll(): Promise<void> {
+  for (const run of running) await run.end('SIGKILL');
+}
 
 /** One run of the command, and a page that has its token. */
 class Run {
@@ -94,9 +95,12 @@ class Run {
   }
 }
 
-describe('the dashboard', () => {
+describe('a running dashboard', () => {
+  let run: Run;
+  beforeAll(() => void (run = new Run(['--no-open'])));
+  afterAll(endAll);
+
   it('shows the cluster, and does what its pages ask for', async () => {
-    const run = new Run(['--no-open']);
     const first = await run.update(({ health }) => health === 'serving');
     expect(first.picture.leader).toBeDefined();
     const crashed = await run.do('crash', 'leader');
@@ -129,24 +133,7 @@ describe('the dashboard', () => {
     expect(await run.do('crash', '9')).toMatchObject({ state: 'failed' });
   });
 
-  it('never accepts an action with the token of a --read-only run', async () => {
-    await cluster.ok('put', 'shown', '1');
-    const run = new Run(['--no-open', '--read-only']);
-    const { picture } = await run.update(({ picture }) => (picture.keyCount ?? 0) > 0);
-    expect(picture.nodes.some(({ memoryBytes = 0 }) => memoryBytes > 2 ** 20)).toBe(true);
-    const refusal = { error: { id: 'OMNIKV_FORBIDDEN' } };
-    expect(await run.do('put', 'shown', '2')).toMatchObject(refusal);
-    expect(await run.ask('POST', '/api/writers', { nodes: [1] })).toMatchObject(refusal);
-    expect(await run.updates()).toMatchObject({ isReadOnly: true, deeds: [] });
-    expect(await cluster.ok('get', 'shown')).toBe('1');
-    await cluster.ok('del', 'shown');
-    const url = await run.url();
-    await run.end('SIGINT');
-    expect(await new Run(['--no-open']).url()).not.toContain(url.split('#')[1]);
-  });
-
   it('lists keys with TTLs and locks to its own pages, and says when the cluster cannot', async () => {
-    const run = new Run(['--no-open']);
     const list = async () => await run.ask<KeyListing>('POST', '/api/keys', { prefix: 'app/' });
     const kv = await connect({ dir: cluster.directory });
     try {
@@ -174,8 +161,16 @@ describe('the dashboard', () => {
     await until(async () => 'keys' in (await list()), 'the keys are listed again');
   });
 
+  it('runs once per cluster: a second one prints the address of the first', async () => {
+    const url = await run.url();
+    const second = await cluster.json('dashboard', '--no-open');
+    expect(second.error).toMatchObject({ code: 'OMNIKV_DASHBOARD_RUNS', exit: 73 });
+    expect(second.error?.message).toContain(url);
+    const reader = await cluster.json('dashboard', '--no-open', '--read-only');
+    expect(JSON.stringify(reader.error)).toContain('allows actions');
+  });
+
   it('has writers that are bound to their nodes, and removes their keys afterwards', async () => {
-    const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [1, 2] });
     const keys = ['omnikv.dashboard/1', 'omnikv.dashboard/2'];
     // The updates from before that request have no writers.
@@ -196,8 +191,28 @@ describe('the dashboard', () => {
     expect(await run.end('SIGINT')).toBe(0);
     expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe('');
   });
+});
 
-  it('leaves the cluster running when it is killed, and restarts at the same address', async () => {
+describe('the start and the end of a dashboard', () => {
+  afterEach(endAll);
+
+  it('never accepts an action with the token of a --read-only run', async () => {
+    await cluster.ok('put', 'shown', '1');
+    const run = new Run(['--no-open', '--read-only']);
+    const { picture } = await run.update(({ picture }) => (picture.keyCount ?? 0) > 0);
+    expect(picture.nodes.some(({ memoryBytes = 0 }) => memoryBytes > 2 ** 20)).toBe(true);
+    const refusal = { error: { id: 'OMNIKV_FORBIDDEN' } };
+    expect(await run.do('put', 'shown', '2')).toMatchObject(refusal);
+    expect(await run.ask('POST', '/api/writers', { nodes: [1] })).toMatchObject(refusal);
+    expect(await run.updates()).toMatchObject({ isReadOnly: true, deeds: [] });
+    expect(await cluster.ok('get', 'shown')).toBe('1');
+    await cluster.ok('del', 'shown');
+    const url = await run.url();
+    await run.end('SIGINT');
+    expect(await new Run(['--no-open']).url()).not.toContain(url.split('#')[1]);
+  });
+
+  it('leaves the cluster running when it is killed, restarts at the same address, and prints it and a result under --json', async () => {
     const run = new Run(['--no-open']);
     await run.ask('POST', '/api/writers', { nodes: [3] });
     await run.update(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
@@ -205,22 +220,17 @@ describe('the dashboard', () => {
     await run.end('SIGKILL');
     expect(await cluster.okOnce('status')).toContain('3 of 3');
     expect(statSync(cluster.path('run/dashboard.json')).mode & 0o777).toBe(0o600);
-    const next = new Run(['--no-open']);
+    const next = new Run(['--no-open', '--json']);
     expect(await next.url()).toBe(url);
     // The restart deletes the key that the writer left behind.
     await until(async () => (await cluster.ok('scan', 'omnikv.dashboard/')) === '', 'no key');
+    expect(await next.end('SIGTERM')).toBe(0);
+    const [first = '', last = ''] = next.stdout.split('\n');
+    expect(JSON.parse(first)).toMatchObject({ url });
+    expect(JSON.parse(last)).toMatchObject({ ok: true, url });
   });
 
-  it('runs once per cluster: a second one prints the address of the first', async () => {
-    const url = await new Run(['--no-open']).url();
-    const second = await cluster.json('dashboard', '--no-open');
-    expect(second.error).toMatchObject({ code: 'OMNIKV_DASHBOARD_RUNS', exit: 73 });
-    expect(second.error?.message).toContain(url);
-    const reader = await cluster.json('dashboard', '--no-open', '--read-only');
-    expect(JSON.stringify(reader.error)).toContain('allows actions');
-  });
-
-  it('uses another port if its default is in use, but never if a port was requested', async () => {
+  it('uses another port if its default is in use, but never if a port was requested, and notes a missing display', async () => {
     const { port } = JSON.parse(readFileSync(cluster.path('run/dashboard.json'), 'utf8')) as {
       readonly port: number;
     };
@@ -228,14 +238,18 @@ describe('the dashboard', () => {
     try {
       const refused = await cluster.json('dashboard', '--no-open', '--port', String(port));
       expect(refused.error).toMatchObject({ code: 'OMNIKV_PORT_IN_USE', exit: 73 });
-      const run = new Run(['--no-open']);
+      const run = new Run([]);
       expect(await run.url()).not.toContain(`:${port}/`);
+      await until(
+        () => run.stderr.includes('no browser was opened: there is no display'),
+        'a note',
+      );
     } finally {
       other.close();
     }
   });
 
-  it('opens a browser with a single-use address, or says that there is no browser', async () => {
+  it('opens a browser with a single-use address', async () => {
     mkdirSync(cluster.path('bin'));
     const opener = cluster.path('bin/xdg-open');
     writeFileSync(opener, `#!/bin/sh\necho "$1" > '${cluster.path('opened')}'\n`);
@@ -252,9 +266,6 @@ describe('the dashboard', () => {
     expect(await run.url()).toContain(token);
     const again = await run.ask<object>('POST', '/api/token', { code: code.trim() });
     expect(again).toMatchObject({ error: { id: 'OMNIKV_FORBIDDEN' } });
-    await run.end('SIGINT');
-    const bare = new Run([]);
-    await until(() => bare.stderr.includes('no browser was opened: there is no display'), 'a note');
   });
 
   it.each([
@@ -274,14 +285,5 @@ describe('the dashboard', () => {
     expect(run.stderr).toContain(note);
     expect(run.stderr.includes('no browser')).toBe(name === 'no browser');
     expect(await run.end('SIGTERM')).toBe(0);
-  });
-
-  it('prints its address under --json as soon as it listens, and a result when it exits', async () => {
-    const run = new Run(['--no-open', '--json']);
-    const url = await run.url();
-    expect(await run.end('SIGTERM')).toBe(0);
-    const [first = '', last = ''] = run.stdout.split('\n');
-    expect(JSON.parse(first)).toMatchObject({ url });
-    expect(JSON.parse(last)).toMatchObject({ ok: true, url });
   });
 });
