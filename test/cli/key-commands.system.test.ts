@@ -129,6 +129,15 @@ describe.concurrent('del, incr, cas', () => {
     expect((await cluster.json('incr', 'n', '-1')).error?.code).toBe('OMNIKV_INVALID_VALUE');
   });
 
+  it('incr on a negative counter explains the native numbers, and advises no overwrite', async () => {
+    await cluster.ok('put', 'stock', '--', '-1');
+    const { error } = await cluster.json('incr', 'stock');
+    expect(error?.suggestions).toEqual([
+      expect.stringContaining('Native numbers are unsigned'),
+      'omnikv get stock --meta',
+    ]);
+  });
+
   it('cas replaces only the value it names, kind included, and prints the new one', async () => {
     await cluster.ok('put', 'c', '5');
     expect(await cluster.ok('cas', 'c', '5', '6')).toBe('6');

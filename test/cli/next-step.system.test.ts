@@ -1,14 +1,12 @@
-/** A command that fails, or that causes an outage, suggests what to type next. */
+/** A command that fails suggests what to type next. No node needs to run for these. */
 
-import { writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TempCluster } from '../support/temp-cluster.ts';
 
 const cluster = new TempCluster('next');
-beforeAll(async () => {
-  await cluster.ok('init');
-  await cluster.ok('start');
-});
+beforeAll(async () => void (await cluster.ok('init')));
 afterAll(async () => await cluster.dispose());
 
 it.each([
@@ -41,15 +39,6 @@ it.each([
   expect(stderr).not.toContain(wrong);
 });
 
-it('incr on a negative counter explains the native numbers, and advises no overwrite', async () => {
-  await cluster.ok('put', 'stock', '--', '-1');
-  const { error } = await cluster.json('incr', 'stock');
-  expect(error?.suggestions).toEqual([
-    expect.stringContaining('Native numbers are unsigned'),
-    'omnikv get stock --meta',
-  ]);
-});
-
 it.each([
   ['books.redis', 'HSET book:1 title "Rivers, Hills"\nSET count 1\n'],
   ['books.resp', '*3\r\n$3\r\nSET\r\n$5\r\ncount\r\n$1\r\n1\r\n'],
@@ -62,26 +51,42 @@ it.each([
   );
 });
 
-it('a command warns at once if it removes the quorum, and only then', async () => {
-  const note = '1 of 3 nodes running, and a leader needs 2: no writes until omnikv';
-  // On a slow machine, stderr also contains progress lines.
-  expect((await cluster.run(['crash', 'leader'])).stderr).not.toContain('no writes');
-  await cluster.ok('wait', '--for', 'leader');
-  expect((await cluster.run(['pause', 'leader'])).stderr).toContain(`${note} recover\n`);
-  await cluster.ok('resume');
-  await cluster.ok('recover');
-  await cluster.ok('pause', '1');
-  expect((await cluster.run(['pause', '2'])).stderr).toContain(`${note} resume\n`);
-  await cluster.ok('resume');
+function newDirectory(...names: readonly string[]): string {
+  const directory = mkdtempSync(join(cluster.root, 'other-'));
+  for (const name of names) mkdirSync(join(directory, name), { recursive: true });
+  return directory;
+}
+
+it('start creates no cluster if its arguments imply an existing one, whose disk may be unmounted', async () => {
+  const empty = newDirectory();
+  const refused = [
+    [['start', '--dir', empty], {}],
+    [['start', '--foreground'], {}],
+    [['start', '2'], {}],
+    [['start'], { OMNIKV_DIR: empty }],
+    [['start'], { OMNIKV_DIR: '' }],
+  ] as const;
+  for (const [args, environment] of refused) {
+    const { status, stderr } = await cluster.run(args, { cwd: empty, environment });
+    expect(stderr).toContain('OMNIKV_NOT_A_CLUSTER');
+    expect(status).toBe(64);
+  }
+  expect(readdirSync(empty)).toEqual([]);
 });
 
-it('every command reports a stopped cluster as stopped', async () => {
-  await cluster.ok('stop');
-  for (const args of [['get', 'n'], ['put', 'n', '1'], ['scan']]) {
-    const { stderr } = await cluster.run(args);
-    // On a slow machine, stderr also contains progress lines.
-    expect(stderr).toMatch(
-      /OMNIKV_UNREACHABLE the cluster is stopped: none of its nodes is running\n {2}try: omnikv start\n$/,
-    );
-  }
+it.each(['data', 'logs', 'run', 'lost+found'])(
+  'a directory that holds %s is not empty, because that may remain from an earlier cluster',
+  async (name) => {
+    const directory = newDirectory(name);
+    const { status, stderr } = await cluster.run(['start'], { cwd: directory });
+    expect(stderr).toMatch(/OMNIKV_NOT_A_CLUSTER[^]*omnikv init/);
+    expect(status).toBe(64);
+    expect(existsSync(join(directory, 'config'))).toBe(false);
+  },
+);
+
+it('the remains of an interrupted start are reported, with the command that creates a cluster', async () => {
+  const directory = newDirectory('data/node1/log');
+  const { stderr } = await cluster.run(['start'], { cwd: directory });
+  expect(stderr).toMatch(/OMNIKV_CLUSTER_EXISTS[^]*data\/node1[^]*omnikv init --force/);
 });

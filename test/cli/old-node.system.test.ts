@@ -2,7 +2,7 @@
 
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { execa, execaNode } from 'execa';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../src/core/base/errors.ts';
 import { packagePath } from '../../src/core/base/package-path.ts';
@@ -14,9 +14,8 @@ const STATUS = new OmnikvError(CODE, '').exit;
 const OLD = `${OLDEST_NODE - 1}.9.0`;
 const MESSAGE = `omnikv needs Node.js ${OLDEST_NODE} or later, but ${process.execPath} is ${OLD}`;
 
-let cluster: TempCluster;
-beforeEach(() => void (cluster = new TempCluster()));
-afterEach(() => cluster.dispose());
+const cluster = new TempCluster();
+afterAll(() => cluster.dispose());
 
 /** Returns the flags with which Node.js reports these versions. */
 function reporting(versions: Partial<NodeJS.ProcessVersions>): string[] {

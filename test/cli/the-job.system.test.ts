@@ -1,62 +1,96 @@
-/** The basic workflow on real processes, real sockets and a real disk, from init to recover. */
+/** The basic workflow on real processes, real sockets and a real disk, from start to destroy. */
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { mkdirSync, readdirSync } from 'node:fs';
+import { afterAll, describe, expect, it } from 'vitest';
+import { withoutProgress } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 
 interface NodeJson {
   readonly pid: number;
-  readonly osPid: number | null;
   readonly state: string;
   readonly role: string | null;
 }
 
-/**
- * Retries until the command exits with this status, because the status may change while followers
- * reconnect.
- */
-async function askedUntil<A extends { readonly status: number | null }>(
-  exit: number,
-  ask: () => Promise<A>,
-): Promise<A> {
-  return await until(async () => {
-    const answer = await ask();
-    return answer.status === exit && answer;
-  }, `status ${exit}`);
-}
+const ODD_NAME = `"größe" it's 数据 😀`;
+const NO_QUORUM_NOTE = '1 of 3 nodes running, and a leader needs 2: no writes until omnikv';
 
-describe('the basic workflow', () => {
-  const cluster = new TempCluster();
+describe('three nodes in a directory with an odd name, 200 characters deep', () => {
+  const cluster = new TempCluster(`${'d'.repeat(99)}/${'e'.repeat(99)}/${ODD_NAME}`);
   afterAll(async () => await cluster.dispose());
+  let down: string[];
 
-  beforeAll(async () => {
-    await cluster.ok('init', '--nodes', '3');
-    await cluster.ok('start');
+  it('start in an empty directory creates them, says so, and suggests the next step', async () => {
+    mkdirSync(cluster.path('.git'));
+    const { status, stdout, stderr } = await cluster.run(['start']);
+    expect(status, stderr).toBe(0);
+    expect(stdout).toMatch(/^this directory was empty: made a cluster of 3 nodes in it\n/);
+    expect(stdout).toMatch(/3 of 3 nodes running\n$/);
+    expect(stderr).toContain('next: omnikv put name alice\n');
+    expect(stderr).toContain(
+      'the nodes keep running when this terminal closes; to stop them: omnikv stop\n',
+    );
   });
 
-  it('works: put, get, crash 2, recover 2, get', async () => {
+  it('a directory below belongs to the cluster, however empty', async () => {
+    const below = cluster.path('below');
+    mkdirSync(below);
+    const { status, stderr } = await cluster.run(['start'], { cwd: below });
+    expect(status).toBe(0);
+    expect(stderr).toContain(
+      `this is the cluster of ${cluster.directory}; to create one here: omnikv init`,
+    );
+    expect(readdirSync(below)).toEqual([]);
+  });
+
+  it('put, get, crash and recover work, and succeed with a note if there is nothing to do (U7)', async () => {
+    const noted = (note: string) => ({ status: 0, stderr: expect.stringContaining(note) });
     expect(await cluster.ok('put', 'key', '5')).toBe('');
     expect(await cluster.ok('get', 'key')).toBe('5');
     await cluster.ok('crash', '2');
+    expect(await cluster.run(['crash', '2'])).toMatchObject(noted('node 2 was already down'));
     expect(await cluster.ok('recover', '2')).toMatch(
       /node 2 recovered: \d+ entr(?:y|ies) from its disk/,
     );
+    expect(await cluster.run(['recover', '2'])).toMatchObject(noted('node 2 is already running'));
+    const again = await cluster.run(['start']);
+    expect([again.status, withoutProgress(again.stderr)]).toEqual([
+      0,
+      'no node is down, so none was started\n',
+    ]);
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
-  it('works when the leader crashes', async () => {
+  it('work when the leader crashes, and a command warns only if it removes the quorum', async () => {
     await cluster.ok('put', 'key', '6');
-    await cluster.ok('crash', 'leader');
+    expect((await cluster.run(['crash', 'leader'])).stderr).not.toContain('no writes');
     expect(await cluster.ok('get', 'key')).toBe('6');
     await cluster.ok('put', 'key', '7');
+    expect((await cluster.run(['pause', 'leader'])).stderr).toContain(
+      `${NO_QUORUM_NOTE} recover\n`,
+    );
+    await cluster.ok('resume');
     await cluster.ok('recover');
     expect(await cluster.ok('get', 'key')).toBe('7');
+    await cluster.ok('pause', '1');
+    expect((await cluster.run(['pause', '2'])).stderr).toContain(`${NO_QUORUM_NOTE} resume\n`);
+    await cluster.ok('resume');
   });
 
-  it('works when two nodes crash one after the other', async () => {
+  it('status shows the nodes, and exits with 0 if they are healthy', async () => {
+    expect(await cluster.ok('wait', '--for', 'synced')).toMatch(/^all well: node \d leads/);
+    const nodes = (await cluster.statusOnce(0)).nodes as NodeJson[];
+    expect(nodes.map(({ pid, state }) => [pid, state])).toEqual([
+      [1, 'running'],
+      [2, 'running'],
+      [3, 'running'],
+    ]);
+    expect(nodes.filter(({ role }) => role === 'leader')).toHaveLength(1);
+  });
+
+  it('without a quorum, requests fail and status exits with 69', async () => {
     await cluster.ok('put', 'two', '2');
-    await cluster.ok('crash', '1');
-    await cluster.ok('crash', '2');
+    await cluster.ok('crash', 'followers');
     const refused = await cluster.json('put', 'two', '3', '--timeout', '1s');
     expect(refused.error?.code).toMatch(/^OMNIKV_(NO_QUORUM|UNKNOWN_OUTCOME|TIMEOUT|NOT_LEADER)$/);
     const read = await until(async () => {
@@ -64,113 +98,71 @@ describe('the basic workflow', () => {
       // A busy node may not answer within a second.
       return answer.error?.code !== 'OMNIKV_TIMEOUT' && answer;
     }, 'an answer');
+    const nodes = (await cluster.statusOnce(69)).nodes as NodeJson[];
+    expect(nodes).toHaveLength(3);
+    down = nodes.filter(({ state }) => state === 'down').map(({ pid }) => String(pid));
     expect(read.error?.code).toBe('OMNIKV_NO_QUORUM');
-    expect(read.error?.suggestions[0]).toBe('omnikv recover 1,2');
-    const first = await cluster.ok('recover', '1');
-    expect(first).toMatch(/node \d leads; 2 of 3 nodes running/);
-    await cluster.ok('recover');
-    expect(await cluster.ok('get', 'two')).toMatch(/^[23]$/);
-    expect(await cluster.ok('wait', '--for', 'synced')).toMatch(/^all well: node \d leads/);
+    expect(read.error?.suggestions[0]).toBe(`omnikv recover ${down.join()}`);
   });
 
-  it('survives stop and start', async () => {
-    await cluster.ok('put', 'before', '1');
+  it('with one node down, they serve again and status exits with 3', async () => {
+    expect(await cluster.ok('recover', down.shift()!)).toMatch(
+      /node \d leads; 2 of 3 nodes running/,
+    );
+    expect(await cluster.ok('get', 'two')).toMatch(/^[23]$/);
+    const { error } = await cluster.statusOnce(3);
+    expect(error?.code).toBe('OMNIKV_DEGRADED');
+    expect(error?.suggestions).toContain(`omnikv recover ${down[0]}`);
+    const table = await until(async () => {
+      const answer = await cluster.run(['status']);
+      return answer.status === 3 && answer;
+    }, 'status 3');
+    expect(table.stdout).toContain('NODE');
+  });
+
+  it('a rolling restart begins with the node that is down, which the quorum needs', async () => {
+    const running = ['1', '2', '3'].filter((pid) => pid !== down[0]);
+    const refused = await cluster.json('restart', ...running, '--rolling');
+    expect([refused.status, refused.error?.message]).toEqual([
+      3,
+      expect.stringContaining(`node ${down[0]}`),
+    ]);
+    await cluster.ok('recover');
+    await cluster.ok('crash', '3');
+    await cluster.ok('restart', '--rolling');
+    await cluster.statusOnce(0);
+    expect(await cluster.ok('get', 'key')).toBe('7');
+  });
+
+  it('stop ends every process, and each command then reports the cluster as stopped', async () => {
     await cluster.ok('stop');
     expect(cluster.livingProcesses()).toEqual([]);
     await cluster.ok('stop');
-    await cluster.ok('start');
-    expect(await cluster.ok('get', 'before')).toBe('1');
-    const again = await cluster.run(['start']);
-    expect(again.status).toBe(0);
-  });
-
-  it('shows the nodes in status, which exits with 0 if healthy, 3 if degraded and 69 without a quorum', async () => {
-    await cluster.ok('wait', '--for', 'synced');
-    const healthy = await cluster.statusOnce(0);
-    const nodes = healthy.nodes as NodeJson[];
-    expect(nodes.map(({ pid, state }) => [pid, state])).toEqual([
-      [1, 'running'],
-      [2, 'running'],
-      [3, 'running'],
-    ]);
-    expect(nodes.filter(({ role }) => role === 'leader')).toHaveLength(1);
-    await cluster.ok('crash', 'followers');
-    const noQuorum = await cluster.statusOnce(69);
-    expect(noQuorum.nodes).toHaveLength(3);
-    const down = (noQuorum.nodes as NodeJson[])
-      .filter(({ state }) => state === 'down')
-      .map(({ pid }) => pid);
-    const note = await cluster.ok('recover', String(down[0]));
-    expect(note).toMatch(/2 of 3 nodes running/);
-    const degraded = await cluster.statusOnce(3);
-    expect(degraded.error?.code).toBe('OMNIKV_DEGRADED');
-    expect(degraded.error?.suggestions).toContain(`omnikv recover ${down[1]}`);
-    const table = await askedUntil(3, () => cluster.run(['status']));
-    expect(table.stdout).toContain('NODE');
-    await cluster.ok('recover');
-    expect((await cluster.statusOnce(0)).ok).toBe(true);
-  });
-
-  it('restarts, all at once or rolling, without losing anything', async () => {
-    await cluster.ok('restart', '2');
-    await cluster.ok('restart', '--rolling');
-    // The node that is down must restart first, or stopping the next one would lose the quorum.
-    await cluster.ok('crash', '3');
-    const refused = await cluster.json('restart', '1', '2', '--rolling');
-    expect([refused.status, refused.error?.message]).toEqual([
-      3,
-      expect.stringContaining('node 3'),
-    ]);
-    await cluster.ok('restart', '--rolling');
-    await cluster.statusOnce(0);
-    expect(await cluster.ok('get', 'before')).toBe('1');
-  });
-
-  it('says what is missing when a lone node is recovered', async () => {
-    await cluster.ok('crash', 'all');
-    const note = await cluster.ok('recover', '1');
-    expect(note).toMatch(
-      /node 1 is up at 0\.\.\d+, waiting for a quorum \(1 of 3 runs\); next: omnikv recover 2/,
-    );
-    await cluster.ok('recover');
-    expect(await cluster.ok('get', 'before')).toBe('1');
-  });
-
-  it('succeeds with a note if there is nothing to do (U7)', async () => {
-    const recovered = await cluster.run(['recover', '2']);
-    expect(recovered.status).toBe(0);
-    expect(recovered.stderr).toContain('node 2 is already running');
-    await cluster.ok('crash', '3');
-    const crashed = await cluster.run(['crash', '3']);
-    expect(crashed.status).toBe(0);
-    expect(crashed.stderr).toContain('node 3 was already down');
-    await cluster.ok('recover', '3');
-  });
-});
-
-describe('the basic workflow in unusual directories', () => {
-  it.concurrent.each([
-    ['with spaces, quotes and letters that are not ASCII', `"größe" it's 数据 😀`],
-    ['200 characters deep', `${'d'.repeat(99)}/${'e'.repeat(99)}`],
-  ])('%s', async (_name, directory) => {
-    const cluster = new TempCluster(directory);
-    try {
-      await cluster.ok('init', '--nodes', '3');
-      await cluster.ok('start');
-      await cluster.ok('put', 'key', '5');
-      await cluster.ok('crash', '2');
-      await cluster.ok('recover', '2');
-      expect(await cluster.ok('get', 'key')).toBe('5');
-      await cluster.ok('destroy', '--yes');
-      expect(cluster.livingProcesses()).toEqual([]);
-    } finally {
-      await cluster.dispose();
+    for (const args of [['get', 'n'], ['put', 'n', '1'], ['scan']]) {
+      // On a slow machine, stderr also contains progress lines.
+      expect((await cluster.run(args)).stderr).toMatch(
+        /OMNIKV_UNREACHABLE the cluster is stopped: none of its nodes is running\n {2}try: omnikv start\n$/,
+      );
     }
   });
+
+  it('a lone recovered node says what is missing, and start brings back the others and the data', async () => {
+    expect(await cluster.ok('recover', '1')).toMatch(
+      /node 1 is up at 0\.\.\d+, waiting for a quorum \(1 of 3 runs\); next: omnikv recover 2/,
+    );
+    expect(await cluster.ok('start')).not.toContain('made a cluster');
+    expect(await cluster.ok('get', 'key')).toBe('7');
+  });
+
+  it('crash all kills every node, and destroy accepts what is left', async () => {
+    await cluster.ok('crash', 'all');
+    expect(cluster.livingProcesses()).toEqual([]);
+    await cluster.ok('destroy', '--yes');
+  });
 });
 
-describe('a cluster of one', () => {
-  const cluster = new TempCluster();
+describe('a cluster of one in a short directory with an odd name', () => {
+  const cluster = new TempCluster(ODD_NAME);
   afterAll(async () => await cluster.dispose());
 
   it('serves, crashes and recovers alone', async () => {
@@ -190,5 +182,10 @@ describe('a cluster of one', () => {
     expect(String(made.movedTo)).toContain('data.old-');
     await cluster.ok('start');
     expect((await cluster.json('get', 'key')).status).toBe(4);
+  });
+
+  it('is stopped by destroy', async () => {
+    await cluster.ok('destroy', '--yes');
+    expect(cluster.livingProcesses()).toEqual([]);
   });
 });
