@@ -72,9 +72,8 @@ const CASES: readonly Case[] = [
   { args: ['crash', 'leader'], code: 'OMNIKV_NO_QUORUM', status: 69 },
 ];
 
-// Each case is a separate process and needs no node, so they run concurrently.
 describe('bad input', () => {
-  it.concurrent.each(CASES)('$args → $code', async ({ args, code, status, says }) => {
+  it.each(CASES)('$args → $code', async ({ args, code, status, says }) => {
     const plain = await cluster.runAsTyped(args.filter((word) => word !== '--json'));
     expect(plain.stderr).toContain(code);
     expect(plain.stderr).toMatch(/\n {2}try: ./);
@@ -95,7 +94,7 @@ describe('bad input', () => {
 
   it('gives one envelope and the same exit status under --json for every kind of error (U10)', async () => {
     for (const args of [['put'], ['putt'], ['put', 'k', '5', '--x'], ['get', 'k'], ['init']]) {
-      const plain = await cluster.runAsTyped(args, { process: 'own' });
+      const plain = await cluster.runAsTyped(args);
       const json = await cluster.runAsTyped([...args, '--json'], { process: 'own' });
       expect(json.status).toBe(plain.status);
       expect(json.stderr).toBe('');

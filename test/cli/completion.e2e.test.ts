@@ -54,14 +54,6 @@ describe('omnikv complete', () => {
     // Completion waits only a quarter of a second for keys, so the test retries.
     await vi.waitFor(async () => expect(await offered(line)).toEqual(words), 60_000);
   });
-
-  it('offers nothing without a cluster, or if none of its nodes runs', async () => {
-    expect(await offered('omnikv get ', '/')).toEqual([]);
-    await cluster.ok('stop');
-    expect(await offered('omnikv get ')).toEqual([]);
-    expect(await offered('omnikv recover 3')).toEqual(['3']);
-    await cluster.ok('start');
-  });
 });
 
 describe('omnikv completion bash', () => {
@@ -89,4 +81,11 @@ describe('omnikv completion bash', () => {
       await vi.waitFor(async () => expect(await replies(line, replaced)).toBe(words), 60_000);
     }
   });
+});
+
+it('omnikv complete offers nothing without a cluster, or if none of its nodes runs', async () => {
+  expect(await offered('omnikv get ', '/')).toEqual([]);
+  await cluster.ok('stop');
+  expect(await offered('omnikv get ')).toEqual([]);
+  expect(await offered('omnikv recover 3')).toEqual(['3']);
 });

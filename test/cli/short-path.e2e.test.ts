@@ -3,7 +3,18 @@
  * status as oclif.
  */
 
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+  vi,
+} from 'vitest';
+import { runShortPath } from '../../src/cli/short-path.ts';
 import { withoutProgress } from '../support/cli.ts';
 import { MuteSocket } from '../support/mute-socket.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
@@ -46,21 +57,13 @@ async function expectAlike(args: readonly string[], before: readonly string[] = 
   return short;
 }
 
-async function fourAtATime<T>(items: readonly T[], look: (item: T) => Promise<void>) {
-  const rest = [...items];
-  const worker = async (): Promise<void> => {
-    for (let item = rest.shift(); item !== undefined; item = rest.shift()) await look(item);
-  };
-  await Promise.all([worker(), worker(), worker(), worker()]);
-}
-
 describe('a plain command', () => {
   const odd = ['key', 'a b', `'"`, '😀', 'ü', '$(x)', 'a\nb', 'x'.repeat(1_024)];
   it('gives the same result both ways, whatever the key', async () => {
-    await fourAtATime(odd, async (key) => {
+    for (const key of odd) {
       expect((await expectAlike(['put', key, '5'])).status).toBe(0);
       expect((await expectAlike(['get', key, '--json'])).status).toBe(0);
-    });
+    }
   });
 
   it('changes what it says it changes', async () => {
@@ -104,7 +107,6 @@ describe('a command that the short path does not handle', () => {
     ['get'],
     ['get', 'a', 'b'],
     ['get', ''],
-    ['get', 'missing'],
     ['get', 'missing', '--default', '7'],
     ['get', 'x'.repeat(1_025)],
     ['put', 'a'],
@@ -120,10 +122,15 @@ describe('a command that the short path does not handle', () => {
     ['cas', 'a', '1'],
     ['del'],
   ];
-  it('gives the same result both ways', async () => {
-    await fourAtATime(commands, async (args) => {
-      await expectAlike(args);
-    });
+  it('goes to the full command unchanged', async () => {
+    vi.stubEnv('OMNIKV_DIR', cluster.directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    for (const args of commands) expect(await runShortPath(args)).toEqual(args);
+  });
+
+  it('gives the same result both ways, as a rejected one does', async () => {
+    await expectAlike(['get', 'missing', '--default', '7']);
+    await expectAlike(['get', 'missing']);
     await expectAlike(['incr', 'words'], ['put', 'words', 'text', '--text']);
     await expectAlike(['incr', 'full'], ['put', 'full', '18446744073709551615']);
     await expectAlike(['cas', 'n', '1', '2', '--json'], ['put', 'n', '4']);

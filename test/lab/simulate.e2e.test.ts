@@ -5,6 +5,7 @@ import { envelopeOf, runCli } from '../support/cli.ts';
 import { sweep } from '../support/sweep.ts';
 
 const SEEDS = sweep({ part: 2, whole: 4 });
+const SHARED = { process: 'shared' } as const;
 
 describe('omnikv simulate', () => {
   it(`A1: the same ${SEEDS} seeds give the same traces in two fresh processes`, async () => {
@@ -25,9 +26,9 @@ describe('omnikv simulate', () => {
 
   it('replays one run with a readable trace that changes nothing', async () => {
     const args = ['simulate', '--seed', '7', '--nodes', '3', '--for', '500ms'];
-    const plain = envelopeOf(await runCli([...args, '--json']));
+    const plain = envelopeOf(await runCli([...args, '--json'], SHARED));
     expect(plain).toMatchObject({ ok: true, seed: '0x0000000000000007', nodeCount: 3 });
-    const traced = await runCli([...args, '--trace']);
+    const traced = await runCli([...args, '--trace'], SHARED);
     expect(traced.stdout).toContain(`hash        ${String(plain.hash)}\n`);
     expect(traced.stdout).toMatch(/^time +who +what$/m);
     expect(traced.stdout).toMatch(/n\d → n\d +Prepare /);
@@ -44,9 +45,7 @@ describe('omnikv simulate', () => {
     ['--seed', '-1'],
     ['--seed', '0x10000000000000000'],
   ])('refuses %s %s %s %s', async (...args) => {
-    const result = await runCli(['simulate', ...args.filter(Boolean), '--json'], {
-      process: 'shared',
-    });
+    const result = await runCli(['simulate', ...args.filter(Boolean), '--json'], SHARED);
     expect(envelopeOf(result).error).toMatchObject({ exit: 64 });
   });
 });
