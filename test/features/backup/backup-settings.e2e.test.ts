@@ -3,10 +3,10 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
-import { ArchiverProcess } from '../../support/archiver-process.ts';
+import { followInTest } from '../../support/archiver-process.ts';
+import { discard, keysOf, useBucket } from '../../support/kept-backup.ts';
 import { MockBucket } from '../../support/mock-bucket.ts';
 import { printedIn } from '../../support/printed-command.ts';
-import { S3_KEYS, useS3Endpoint } from '../../support/s3-server.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 
 const cluster = new TempCluster('c');
@@ -29,7 +29,7 @@ beforeAll(async () => {
   await cluster.ok('put', 'card', 'secret');
   writeFileSync(cluster.path('new.json'), '{"card":"other"}');
 });
-afterAll(() => cluster.dispose());
+afterAll(() => discard(cluster));
 
 it('encrypts a backup file, which restore, export and import read without a flag', async () => {
   await cluster.ok('backup', 'monday');
@@ -47,9 +47,7 @@ it('encrypts a backup file, which restore, export and import read without a flag
 
 it('encrypts the keys that an import or an undo saves, whichever archive that reads', async () => {
   const { version } = await cluster.json('put', 'mistake', '1');
-  const second = new ArchiverProcess(cluster.path('../second'), ['--dir', cluster.directory]);
-  onTestFinished(async () => void (await second.stop()));
-  await second.upToDate();
+  await followInTest(cluster.path('../second'), cluster);
   expect(
     readdirSync(cluster.path('../second'))
       .filter((name) => name.endsWith('.snapshot'))
@@ -90,8 +88,7 @@ it('writes nothing without the key, names both ways on, and still reads plain fi
 
 it('lets --follow continue the configured archive with its key and retention', async () => {
   await cluster.ok('stop', 'backup');
-  const byHand = new ArchiverProcess(cluster.path('../archive'), ['--dir', cluster.directory]);
-  await byHand.upToDate().finally(() => byHand.stop('SIGTERM'));
+  await (await followInTest(cluster.path('../archive'), cluster)).stop('SIGTERM');
   const records = readdirSync(cluster.path('../archive')).filter((name) =>
     name.startsWith('.keep'),
   );
@@ -99,10 +96,8 @@ it('lets --follow continue the configured archive with its key and retention', a
 });
 
 it("reads the directory's bucket from a terminal without its variables", async () => {
-  useS3Endpoint(await new MockBucket({ validKeyId: 'of-file' }).start());
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const lines = `AWS_ACCESS_KEY_ID=of-file\nAWS_SECRET_ACCESS_KEY=${S3_KEYS.secretKey}\n`;
-  writeFileSync(cluster.path('../aws'), lines);
+  await useBucket({ validKeyId: 'of-file' });
+  writeFileSync(cluster.path('../aws'), keysOf('of-file'));
   await cluster.ok('start', '--backup', 's3://acme/shop', '--backup-credentials-file', '../aws');
   // If the settings were ignored, the command would reach this empty bucket, and not Amazon's.
   const stray = await new MockBucket({}).start();
@@ -111,4 +106,6 @@ it("reads the directory's bucket from a terminal without its variables", async (
   for (const name of ['ENDPOINT_URL', 'ENDPOINT_URL_S3', 'ACCESS_KEY_ID', 'SECRET_ACCESS_KEY'])
     vi.stubEnv(`AWS_${name}`, undefined);
   await cluster.ok('restore', 's3://acme/shop', '--dir', 'from-bucket', '--nodes', '1');
+  // The archiver would otherwise try to store its last entries after the mock has closed.
+  await cluster.ok('stop', 'backup');
 });

@@ -9,6 +9,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
+import { SHORT_SILENCE } from '../../support/rescue-hosts.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
@@ -75,8 +76,13 @@ async function type(advice: string): Promise<void> {
       const script = `printf '%s\\n' ${line.replace('INVITATION', invitation)}`;
       const words = execFileSync('sh', ['-c', script], { encoding: 'utf8' }).trimEnd().split('\n');
       const isRescue = words.includes('rescue');
-      const typed = isRescue ? [...words, '--yes'] : words;
-      const { status, stdout, stderr } = await survivor.run(typed, { cwd, timeoutMs: 200_000 });
+      const { status, stdout, stderr } = isRescue
+        ? await survivor.run([...words, '--yes'], {
+            cwd,
+            nodeOptions: SHORT_SILENCE,
+            timeoutMs: 200_000,
+          })
+        : await survivor.run(words, { cwd, timeoutMs: 200_000 });
       expect(status, `${line}\n${stderr}`).toBe(0);
       invitation = /^omnikv join (\S+)/.exec(stdout)?.[1] ?? invitation;
       if (isRescue) await type(stdout);

@@ -2,21 +2,14 @@
 
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
-import { ArchiverProcess } from '../../support/archiver-process.ts';
-import { untilArchiver } from '../../support/kept-backup.ts';
+import { followInTest, type ArchiverProcess } from '../../support/archiver-process.ts';
+import { newCluster, untilArchiver, untilPrinted } from '../../support/kept-backup.ts';
 import { printedIn } from '../../support/printed-command.ts';
 import { clusterIdOf } from '../../support/rescue-hosts.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
-import { pace, until } from '../../support/until.ts';
-
-function newCluster(): TempCluster {
-  const cluster = new TempCluster('c');
-  onTestFinished(() => cluster.dispose());
-  return cluster;
-}
+import type { TempCluster } from '../../support/temp-cluster.ts';
 
 /** Saves the data of a stopped cluster, and returns a function that puts it back as a disk's snapshot would. */
 function saveData(cluster: TempCluster): () => void {
@@ -32,10 +25,7 @@ function saveData(cluster: TempCluster): () => void {
 
 async function untilArchived(cluster: TempCluster, value: string, ...source: string[]) {
   await cluster.ok('put', 'order', value);
-  await until(async () => {
-    await pace();
-    return (await cluster.run(['export', ...source])).stdout.includes(value);
-  }, `${value} in the archive`);
+  await untilPrinted(cluster, ['export', ...source], value);
 }
 
 it('start fails on older data, and the backup goes on after either way', async () => {
@@ -83,10 +73,7 @@ it('backup --follow waits and tells the nodes, and the backup goes on after eith
   const follow = async (...flags: string[]): Promise<ArchiverProcess> => {
     const { invitation } = await cluster.json('invite', 'admin', 'archive');
     await guest.ok('join', String(invitation), ...flags);
-    const archiver = new ArchiverProcess(archive, ['--dir', guest.directory]);
-    onTestFinished(async () => void (await archiver.stop()));
-    await archiver.upToDate();
-    return archiver;
+    return await followInTest(archive, guest);
   };
   const archiver = await follow();
   await cluster.ok('stop');
@@ -97,7 +84,7 @@ it('backup --follow waits and tells the nodes, and the backup goes on after eith
     rollBack();
     await cluster.ok('start');
     const remedies = /^omnikv_archive_error.*lacks at least.*omnikv restore.*omnikv adopt/m;
-    await until(async () => remedies.test(await cluster.ok('metrics')), 'a report');
+    await untilPrinted(cluster, ['metrics'], remedies);
     for (const command of ['status', 'why'])
       expect(printedIn(await cluster.run([command]), /adopt/)).toEqual(['adopt', archive, '--yes']);
     expect(await cluster.ok('export', archive)).toContain(value);
@@ -126,13 +113,6 @@ it('status, why, the log and the metrics of a moved cluster name adopt', async (
   for (const name of ['config', 'data'])
     cpSync(old.path(name), moved.path(name), { recursive: true });
   await moved.run(['start']);
-  for (const words of [['status'], ['why'], ['metrics'], ['logs', 'backup']]) {
-    await until(
-      async () => {
-        const { stdout, stderr } = await moved.run(words);
-        return /omnikv .*adopt/.test(stdout + stderr);
-      },
-      `${words.join(' ')} to name adopt`,
-    );
-  }
+  for (const words of [['status'], ['why'], ['metrics'], ['logs', 'backup']])
+    await untilPrinted(moved, words, /omnikv .*adopt/);
 });

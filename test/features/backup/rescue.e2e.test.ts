@@ -9,29 +9,36 @@ import { afterAll, expect, it, vi } from 'vitest';
 import { findCluster, manage } from '../../../src/core/cluster/index.ts';
 import { MemberWatch } from '../../../src/features/backup/rescue/member-watch.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
-import { clusterIdOf, rescueQuickly, startHosts } from '../../support/rescue-hosts.ts';
+import { discard, untilPrinted } from '../../support/kept-backup.ts';
+import { clusterIdOf, rescueSoon, startHosts } from '../../support/rescue-hosts.ts';
 import { filesWith } from '../../support/search-files.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const [db1, db2, db3] = [new TempCluster(), new TempCluster(), new TempCluster()];
-const [safe, empty] = [new TempCluster(), new TempCluster('', { process: 'own' })];
+const [safe, empty] = [new TempCluster(), new TempCluster()];
 const [archive, keyFile] = [safe.path('archive'), safe.path('backup.key')];
 let [addresses, oldId] = [[] as string[], ''];
 let archiver: ArchiverProcess | undefined;
 
-// A test starts many processes, and a rescue waits for 30 s of silence.
+// A test starts many processes.
 vi.setConfig({ testTimeout: 400_000 });
 
 afterAll(async () => {
   await archiver?.stop();
-  await Promise.all([db1, db2, db3, safe, empty].map((host) => host.dispose()));
+  await discard(db1, db2, db3, safe, empty);
 });
 
 function withKey(host: TempCluster, words: readonly string[], more = '') {
   const input = `${readFileSync(keyFile, 'utf8')}${more}`;
-  return host.run(['rescue', '--stdin', ...words], { input, process: 'own', timeoutMs: 200_000 });
+  return rescueSoon(host, ['rescue', '--stdin', ...words], input);
+}
+
+async function refusalOn(host: TempCluster): Promise<string> {
+  const { error } = await host.json('rescue', '--yes');
+  expect(error?.code).toBe('OMNIKV_NOT_RESCUED');
+  return error!.message;
 }
 
 it('changes nothing beside a quorum', async () => {
@@ -50,8 +57,7 @@ it('changes nothing beside a quorum', async () => {
 it('counts only the silence that it has watched', async () => {
   await db3.ok('stop');
   await db1.ok('put', 'late', '2');
-  const exported = () => safe.ok('export', archive, '--key-file', keyFile, '--native-only');
-  await until(async () => (await exported()).includes('"late"'), 'the last write');
+  await untilPrinted(safe, ['export', archive, '--key-file', keyFile, '--native-only'], '"late"');
   await archiver!.stop();
   for (const host of [db1, db2]) await host.ok('crash', 'all');
 
@@ -74,12 +80,11 @@ it('counts only the silence that it has watched', async () => {
 
 it('never goes on without an archive that it cannot read', async () => {
   await db3.ok('start', '--no-wait');
-  const advice = async () => (await db3.run(['why', '--timeout', '3s'])).stdout;
-  await until(async () => (await advice()).includes('\n  omnikv rescue\n'), 'the advice');
+  await untilPrinted(db3, ['why', '--timeout', '3s'], '\n  omnikv rescue\n');
 
-  expect(await rescueQuickly(db3)).toMatch(/^OMNIKV_NOT_RESCUED: .*later writes.*encrypted/);
+  expect(await refusalOn(db3)).toMatch(/later writes.*encrypted/);
   renameSync(archive, `${archive}-moved`);
-  expect(await rescueQuickly(db3)).toMatch(/^OMNIKV_NOT_RESCUED: .*archive may have later writes/);
+  expect(await refusalOn(db3)).toMatch(/archive may have later writes/);
   renameSync(`${archive}-moved`, archive);
   expect(clusterIdOf(db3)).toBe(oldId);
 });
@@ -109,7 +114,7 @@ it('serves again from the newer source, and stores no key', async () => {
 });
 
 it('lets no other host found a second successor', async () => {
-  expect(await rescueQuickly(db2)).toMatch(/^OMNIKV_NOT_RESCUED: .*so that host is not lost/);
+  expect(await refusalOn(db2)).toMatch(/so that host is not lost/);
   expect((await db1.json('start')).error?.code).toBe('OMNIKV_CLUSTER_REPLACED');
   expect((await db1.json('rescue', '--yes')).error?.message).toContain('this node has retired');
 });
