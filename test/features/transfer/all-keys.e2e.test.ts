@@ -1,6 +1,6 @@
 /** omnikv's own commands act on the keys of Redis clients too, or say that they skip them. */
 
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { connectToCluster, findCluster } from '../../../src/core/cluster/index.ts';
@@ -23,12 +23,16 @@ function redis(db: number, ...commands: string[][]) {
   );
 }
 
-beforeAll(async () => {
-  cluster = new TempCluster();
-  await cluster.startWithSteadyLeader(1);
+async function connect(): Promise<void> {
   client = await connectToCluster(
     findCluster({ features: CLUSTER_FEATURES, directory: cluster.directory }),
   );
+}
+
+beforeAll(async () => {
+  cluster = new TempCluster();
+  await cluster.startWithSteadyLeader(1);
+  await connect();
 });
 
 afterAll(async () => {
@@ -187,5 +191,44 @@ it('an RDB file with an invalid value is corrupt, unless that key may be skipped
   expect((await cluster.json('import', 'odd.rdb')).error?.code).toBe('OMNIKV_CORRUPT_DATA');
   expect(await cluster.json('import', 'odd.rdb', '--skip-unsupported', '--merge')).toMatchObject({
     imported: 1,
+  });
+});
+
+describe('the TTLs of hash fields', () => {
+  const FILL = `for i = 1, 5000 do redis.call('HSET', 'large', i, string.rep('v', 100)) end
+    redis.call('HSET', 'small', 1, 'v', 2, 'v')
+    for _, key in ipairs({'small', 'large'}) do redis.call('HEXPIRE', key, 86400, 'FIELDS', 1, 1) end`;
+
+  async function expectTtls(): Promise<void> {
+    const ttls = [expect.closeTo(86_400, -3), -1];
+    const commands = ['small', 'large'].map((key) => ['HTTL', key, 'FIELDS', '2', '1', '2']);
+    expect(await redis(0, ...commands, ['HLEN', 'large'])).toEqual([ttls, ttls, 5_000]);
+  }
+
+  beforeEach(async () => void (await redis(0, ['FLUSHALL'], ['EVAL', FILL, '0'])));
+
+  it.each(['jsonl', 'rdb'])('survive an export as %s', async (format) => {
+    const path = cluster.path(`fields.${format}`);
+    const { stderr } = await cluster.run(['export', '--output', path]);
+    expect(stderr.includes('Redis 7.4')).toBe(format === 'rdb');
+    expect(readFileSync(path, 'latin1')).toMatch(
+      /^REDIS0012|\["1","v",\{"ttlMs":\d+,"ttlFrom":"[^"]+"\}\],\["2","v"\]/,
+    );
+    await redis(0, ['FLUSHALL']);
+    await cluster.ok('import', path);
+    await expectTtls();
+  });
+
+  it('survive a replacement from a backup, and a restore', async () => {
+    await cluster.ok('backup', 'fields.omnikv');
+    await redis(0, ['FLUSHALL']);
+    await cluster.ok('import', 'fields.omnikv', '--replace', '--yes');
+    await expectTtls();
+    client.close();
+    await cluster.ok('stop');
+    await cluster.ok('restore', 'fields.omnikv', '--nodes', '1', '--force');
+    await cluster.ok('start');
+    await connect();
+    await expectTtls();
   });
 });

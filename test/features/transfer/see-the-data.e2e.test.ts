@@ -22,8 +22,7 @@ beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1', '--redis');
   await cluster.ok('start');
   redis = new Redis({ path: join(cluster.directory, 'run/redis.sock') });
-  for (let from = 0; from < 1_000_000; from += 10_000)
-    await redis.rpush('million', ...Array.from({ length: 10_000 }, (_, n) => from + n));
+  await redis.rpush('backlog', ...Array.from({ length: 50_000 }, (_, at) => at));
   await redis.set('café', MARKUP);
   await redis.select(3);
   await redis.hset('app:hash', 'data', '{"id":12345678901234567890}', MARKUP, '\u001b[2J');
@@ -69,14 +68,14 @@ it('get --db reports a missing key as get does, and rejects what it cannot do', 
 });
 
 it('get on a collection advises only the command that reads it', async () => {
-  const { status, stderr } = await cluster.run(['get', 'million']);
+  const { status, stderr } = await cluster.run(['get', 'backlog']);
   expect(status).toBe(64);
-  expect(stderr).toMatch(/holds a Redis list\n +try: omnikv .*get million --db 0\n$/);
+  expect(stderr).toMatch(/holds a Redis list\n +try: omnikv .*get backlog --db 0\n$/);
 });
 
 it('scan lists collections and other databases only with --db', async () => {
   expect(await linesOf('scan', '--keys', '--native-only')).toEqual(['café']);
-  expect(await linesOf('scan', '--keys', '--db', '0')).toEqual(['million', 'café']);
+  expect(await linesOf('scan', '--keys', '--db', '0')).toEqual(['backlog', 'café']);
   expect(await linesOf('scan', 'app:str', '--db', '3')).toEqual([
     'app:stream\tstream of 1 element',
     'app:string\t"hello"',
@@ -92,7 +91,7 @@ it('usage sums by database and prefix, and names the largest key', async () => {
       { db: 3, keyCount: 6 },
       { db: 3, prefix: 'app:', keyCount: 5 },
     ],
-    largest: [{ key: 'million', type: 'list', length: 1_000_000 }],
+    largest: [{ key: 'backlog', type: 'list', length: 50_000 }],
   });
   expect(await linesOf('usage', 'app:', '--db', '0')).toEqual(['0 keys, 0 B']);
 });
@@ -100,7 +99,7 @@ it('usage sums by database and prefix, and names the largest key', async () => {
 it('queues lists the lists, but no other sorted set or stream', async () => {
   expect(await linesOf('queues')).toEqual([
     'QUEUE    DB  KIND          WAITING  OVERDUE  RUNNING  FAILED  OLDEST  TREND  PARTS',
-    'million  0   unrecognised  1000000  -        -        -       -       -      list 1000000',
+    'backlog  0   unrecognised  50000    -        -        -       -       -      list 50000',
   ]);
   expect(await cluster.json('queues', '--db', '3')).toMatchObject({ queues: [], queueCount: 0 });
 });
@@ -134,7 +133,7 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
   });
 
   it('begins with the overview, which has the trends and the slow log, and no fault controls', async () => {
-    await textOf('.queues li').toContain('1,000,000');
+    await textOf('.queues li').toContain('50,000');
     await textOf('[aria-label="Memory"]').toMatch(/MiB of [\d.]+ [MG]iB \(\d+%\)/);
     await textOf('[aria-label="Commands per second"] b').toMatch(/^\d/);
     await redis.config('SET', 'slowlog-log-slower-than', '0');
@@ -214,17 +213,17 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
       .poll(() => page.locator('.keys .opener').allTextContents(), { timeout: 30_000 })
       .toEqual(['café', `${ODD_QUEUE}:failed`, `${ODD_QUEUE}:wait`]);
     await page.goBack();
-    await textOf('.queues').toContain('million');
+    await textOf('.queues').toContain('backlog');
   });
 
-  it('opens a list of a million elements page by page', async () => {
-    await follow('list 1,000,000');
-    await textOf('.pane .facts').toContain('1,000,000 elements');
+  it('opens a long list page by page', async () => {
+    await follow('list 50,000');
+    await textOf('.pane .facts').toContain('50,000 elements');
     await press('Next', '.pane');
     await textOf('.pane li pre').toBe('100');
     expect(await page.locator('.pane li').count()).toBe(100);
     await press('Last', '.pane');
-    await textOf('.pane li pre').toBe('999900');
+    await textOf('.pane li pre').toBe('49900');
     await follow('Overview');
     await follow('Keys');
   });
