@@ -12,6 +12,8 @@ const inRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const PAGE = 'docs/reference/commands.md';
 /** An option that more commands than this share is described once, at the top of the page. */
 const FEW = 5;
+/** A description of at most this many words is repeated, because a link would be hardly shorter. */
+const SHORT_WORDS = 7;
 
 const manifest = JSON.parse(readFileSync(inRoot('oclif.manifest.json'), 'utf8'));
 const commands = new Map(
@@ -91,6 +93,22 @@ function descriptionOf({ description }) {
   return lines.length === 0 ? [text] : [text, ['```sh', ...lines, '```'].join('\n')];
 }
 
+/** The first command that has each row of a table, by the row's text. */
+const firstWith = new Map();
+
+/** Replaces the rows that an earlier command has too by one row with a link to that command. */
+function withoutRepeats(name, rows) {
+  const sourceOf = (row) => {
+    if (row[1].split(' ').length <= SHORT_WORDS) return name;
+    return firstWith.getOrInsert(row.join('\n'), name);
+  };
+  const groups = Map.groupBy(rows, sourceOf);
+  const repeats = [...groups]
+    .filter(([source]) => source !== name)
+    .map(([source, same]) => [same.map(([usage]) => usage).join(', '), `as for ${anchor(source)}`]);
+  return [...(groups.get(name) ?? []), ...repeats];
+}
+
 function describeCommand(name) {
   const command = commands.get(name);
   const args = argumentsOf(command);
@@ -114,7 +132,7 @@ function describeCommand(name) {
     `### ${name}`,
     command.summary,
     `\`omnikv ${words.join(' ')}\``,
-    ...(rows.length === 0 ? [] : [table(rows)]),
+    ...(rows.length === 0 ? [] : [table(withoutRepeats(name, rows))]),
     ...descriptionOf(command),
     ['```sh', ...examples, '```'].join('\n'),
   ];
