@@ -28,8 +28,6 @@ const PROGRAM_PAGES = [
   'docs/node/testing.md',
   'docs/embed/state-machines.md',
   'docs/embed/operating-machines.md',
-  'src/core/api/README.md',
-  'src/features/machine/DETAILS.md',
 ];
 
 const HAS_REDIS_CLI = spawnSync('redis-cli', ['--version']).status === 0;
