@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { findCluster, validateCluster } from '../../../src/core/cluster/index.ts';
+import { findCluster, startNodes, validateCluster } from '../../../src/core/cluster/index.ts';
 import { joiningPids, createNode, retireNode } from '../../../src/core/cluster/local-members.ts';
 import { loadNodeConfig } from '../../../src/core/config/node-config.ts';
 import type { Configuration } from '../../../src/core/base/membership.ts';
@@ -44,6 +44,16 @@ describe('a node that is created for a running cluster', () => {
     });
     expect(cluster.pids).toEqual([1, 2, 3, 4]);
     expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
+  });
+
+  it('is refused for its missing data if that is lost, and not for its settings (P10)', async () => {
+    const { cluster, layout } = await create();
+    for (const pid of [4, 5]) createNode(cluster, { pid, members: [1, 2, 3] });
+    rmSync(layout.nodeDataDirectory(4), { recursive: true });
+    await expect(startNodes(cluster, { pids: [4] })).rejects.toMatchObject({
+      code: 'OMNIKV_DATA_MISSING',
+      suggestions: expect.arrayContaining([expect.stringContaining('member replace 4')]),
+    });
   });
 
   it('inherits the timing and storage settings of the other nodes', async () => {

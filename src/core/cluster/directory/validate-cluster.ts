@@ -12,6 +12,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { differenceOf } from '../../base/membership.ts';
 import type { Cluster } from './cluster-handle.ts';
 import { configuredPorts, portConflict } from './node-ports.ts';
+import { unreadableData } from './unreadable-data.ts';
 
 export interface ConfigReport {
   readonly pid: number;
@@ -31,19 +32,24 @@ export async function validateCluster(cluster: Cluster): Promise<readonly Config
     return stored.result?.pid === pid ? stored : { error: stored.error };
   });
   const isJoined = (at: number): boolean => written[at]?.result?.isJoining === true;
+  // Only its data says whether a node has joined. Once the cluster has run, a node without data is
+  // therefore not compared, and a start reports the loss instead (P10).
+  const hasRun = written.some(({ result }) => result !== undefined);
+  const isLost = pids.map((pid) => hasRun && lacksData(cluster, pid));
   const founderMembership = written.find(
     ({ result }, at) => result !== undefined && !isJoined(at),
   )?.result;
   // Only the founding nodes' files must agree. A node that joined later learns the members from the
   // log, and its file lists only the nodes that it contacts first (M12).
   const founders = attempts.flatMap(({ result }, at) =>
-    result === undefined || isJoined(at) ? [] : [result],
+    result === undefined || isJoined(at) || isLost[at] ? [] : [result],
   );
   const foundingPids = pids.filter((_, at) => !isJoined(at));
   return pids.map((pid, at) => {
     const path = layout.nodeConfigFile(pid);
     const { result: config, error } = attempts[at] ?? {};
     if (config === undefined) return { pid, path, error };
+    if (isLost[at]) return { pid, path, error: written[at]?.error };
     const other = mostCommon(founders) ?? config;
     // After the first start, the log defines the members, and files may be added or removed.
     const stray = founderMembership === undefined ? strayFile(foundingPids, config) : undefined;
@@ -101,6 +107,13 @@ function attempt<Result>(action: () => Result): Attempt<Result> {
     if (error instanceof OmnikvError) return { error };
     throw error;
   }
+}
+
+function lacksData(cluster: Cluster, pid: number): boolean {
+  if (unreadableData(cluster, pid) !== undefined) return false;
+  return (
+    cluster.fileSystem.status(`${cluster.layout.nodeDataDirectory(pid)}/IDENTITY`) === undefined
+  );
 }
 
 /** Returns the configuration that most files share, so that errors blame the odd one out. */
