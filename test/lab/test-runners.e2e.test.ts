@@ -1,12 +1,13 @@
 /** The client and `omnikv/testing` work in test runners that replace timers, clocks and other globals. */
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
+import { linkedProject } from '../support/examples.ts';
 import { jestProgram, jsdomEnvironment } from '../support/jest.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -14,9 +15,7 @@ const ROOT = join(import.meta.dirname, '../..');
 let project: string;
 
 beforeEach(() => {
-  project = mkdtempSync(join(tmpdir(), 'omnikv-runner-'));
-  mkdirSync(join(project, 'node_modules'));
-  symlinkSync(ROOT, join(project, 'node_modules/omnikv'));
+  project = linkedProject();
   cpSync(join(ROOT, 'test/fixtures/runners/scenario.cjs'), join(project, 'scenario.cjs'));
   writeFileSync(join(project, 'package.json'), '{}');
 });

@@ -17,7 +17,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../bench/ports.ts';
 import { guardNewCluster } from '../../src/cli/base/publish-guard.ts';
 import { packagePath } from '../../src/core/base/package-path.ts';
+import { runCli } from '../support/cli.ts';
 import { packCopy, runAsUser } from '../support/installed-omnikv.ts';
+import { patiently } from '../support/patient-timeout.ts';
 
 const INSTALL_TIMEOUT_MS = 600_000;
 const directory = mkdtempSync(join(tmpdir(), 'omnikv-managers-'));
@@ -76,6 +78,16 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
   const project = join(directory, name);
   const run = (line: string, ...settings: string[]) =>
     runAsUser('env', [...SETTINGS, ...settings, program, ...line.split(' ')], project);
+  /** Only the first commands go through the manager, because each start of it is slow. */
+  const omnikv = async (line: string) => {
+    const words = patiently(line.split(' '));
+    const { status, stderr } = await runCli(words, { cwd: project, process: 'shared' });
+    expect(status, stderr).toBe(0);
+  };
+  const packed = async () => {
+    await run(pack);
+    return await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+  };
   const write = (path: string, text: string) => appendFileSync(join(project, path), text);
   const writeManifest = (more = {}) => {
     const scripts = { test: 'node start.mjs' };
@@ -102,22 +114,19 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
   it('runs a cluster from the command line, and packs none of its files', async () => {
     const [port] = await freePorts(1);
     await run(`${exec} omnikv init --nodes 1 --redis --listen 127.0.0.1:${port}`);
-    await run(`${exec} omnikv start --timeout 90s`).finally(() => run(`${exec} omnikv stop`));
-    const packed = async () => {
-      await run(pack);
-      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
-      return listing.match(/(?<=^package\/)(?:config|data|logs|run|tls)\/.*/gm);
-    };
+    await run(`${exec} omnikv start --timeout 90s`).finally(() => omnikv('stop'));
+    const ofCluster = async () =>
+      (await packed()).match(/(?<=^package\/)(?:config|data|logs|run|tls)\/.*/gm);
     write('.npmignore', '.yarn\n');
-    expect(await packed()).toEqual(['config/app.json']);
+    expect(await ofCluster()).toEqual(['config/app.json']);
     writeManifest({ files: ['config', 'data', 'tls'] });
-    expect(await packed()).toEqual(['config/app.json']);
+    expect(await ofCluster()).toEqual(['config/app.json']);
   });
 
   it('packs no file of a cluster in a subdirectory', async () => {
     const [port] = await freePorts(1);
     writeManifest();
-    await run(`${exec} omnikv init --dir var/kv --nodes 1 --listen 127.0.0.1:${port}`);
+    await omnikv(`init --dir var/kv --nodes 1 --listen 127.0.0.1:${port}`);
     for (const file of ['config/app.json', 'replaced-1.omnikv']) write(`var/kv/${file}`, '{}');
     for (const more of [
       {},
@@ -125,18 +134,16 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
       { files: ['var/kv/tls', 'var/kv/config/app.json'] },
     ]) {
       writeManifest(more);
-      await run(pack);
-      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      const listing = await packed();
       expect(listing.match(/(?<=^package\/var\/kv\/).*/gm)).toEqual(['config/app.json']);
     }
   });
 
   it('packs no key or backup file', async () => {
     write('var/app.json', '{}');
-    for (const file of ['a.key', 'var/b[1].key']) await run(`${exec} omnikv keygen ${file}`);
+    for (const file of ['a.key', 'var/b[1].key']) await omnikv(`keygen ${file}`);
     writeManifest();
-    await run(pack);
-    const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+    const listing = await packed();
     expect(listing).toContain('var/app.json');
     expect(listing).not.toContain('.key');
   });
@@ -146,23 +153,21 @@ describe.each(MANAGERS)('a project of $name', ({ name, program, exec, pack }) =>
     async (files) => {
       writeManifest({ files });
       await guardNewCluster(project, 'host');
-      await run(pack);
-      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      const listing = await packed();
       expect(listing).not.toMatch(/(?:\.seg|\.snap|node\.pem|\.key)$/m);
     },
   );
 
   it('packs no file of a cluster in .omnikv/, which init uses if the package publishes data/', async () => {
     const [port] = await freePorts(1);
-    await run(`${exec} omnikv destroy --yes`);
-    await run(`${exec} omnikv destroy --yes --dir var/kv`);
+    await omnikv('destroy --yes');
+    await omnikv('destroy --yes --dir var/kv');
     writeManifest({ files: ['config', 'data'] });
-    await run(`${exec} omnikv init --nodes 1 --listen 127.0.0.1:${port}`);
+    await omnikv(`init --nodes 1 --listen 127.0.0.1:${port}`);
     expect(existsSync(join(project, '.omnikv/tls/ca.key'))).toBe(true);
     for (const more of [{}, { files: ['config', 'data', 'tls'] }]) {
       writeManifest(more);
-      await run(pack);
-      const listing = await runAsUser('tar', ['-tzf', 'shop-1.0.0.tgz'], project);
+      const listing = await packed();
       expect(listing).toContain('config/app.json');
       expect(listing).not.toContain('.omnikv/');
     }

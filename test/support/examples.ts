@@ -13,6 +13,18 @@ import { ROOT } from '../style/sources.ts';
 const COMPILER_OPTIONS = '--strict --target es2023 --module nodenext --types node --skipLibCheck';
 const run = promisify(execFile);
 
+/** Creates a temporary ES module project whose omnikv is a link to this checkout. */
+export function linkedProject(): string {
+  const project = mkdtempSync(join(tmpdir(), 'omnikv-example-'));
+  mkdirSync(join(project, 'node_modules'));
+  symlinkSync(ROOT, join(project, 'node_modules', 'omnikv'));
+  for (const name of ['@types', 'zod']) {
+    symlinkSync(join(ROOT, 'node_modules', name), join(project, 'node_modules', name));
+  }
+  writeFileSync(join(project, 'package.json'), '{"type":"module"}');
+  return project;
+}
+
 /**
  * Compiles all programs in one run, because the compiler takes longer to start than to compile
  * them.
@@ -27,14 +39,8 @@ export class Examples {
   }
 
   static async compile(sources: readonly string[]): Promise<Examples> {
-    const project = mkdtempSync(join(tmpdir(), 'omnikv-example-'));
+    const project = linkedProject();
     const examples = new Examples(project, sources.length);
-    mkdirSync(join(project, 'node_modules'));
-    symlinkSync(ROOT, join(project, 'node_modules', 'omnikv'));
-    for (const name of ['@types', 'zod']) {
-      symlinkSync(join(ROOT, 'node_modules', name), join(project, 'node_modules', name));
-    }
-    writeFileSync(join(project, 'package.json'), '{"type":"module"}');
     const files = sources.map((source, i) => {
       writeFileSync(join(project, `example${i}.ts`), source);
       return `example${i}.ts`;

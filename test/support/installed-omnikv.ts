@@ -1,11 +1,11 @@
 /** Helpers for tests that install the package with npm, as a user would. */
 
 import { execa } from 'execa';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
-import { basename, join, relative } from 'node:path';
+import { cpSync, globSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'vitest';
 
-import { ROOT } from '../style/sources.ts';
+import { readRoot, ROOT } from '../style/sources.ts';
 import { cliEnvironment } from './cli.ts';
 
 /** Runs a program without the variables that `npm run` sets, and returns its standard output. */
@@ -20,13 +20,21 @@ export async function runAsUser(
   return (await execa(file, args, { cwd, env, extendEnv: false })).stdout;
 }
 
-/** Packs a copy that cannot build, because a rebuild would remove dist/ under the other tests. */
+/**
+ * Packs a copy that cannot build, because a rebuild would remove dist/ under the other tests. The
+ * copy omits the folders that `files` does not name, which have hundreds of megabytes.
+ */
 export async function packCopy(copy: string): Promise<string> {
-  const skipped = ['.git', 'scripts/build', 'reports'];
-  cpSync(ROOT, copy, {
-    recursive: true,
-    filter: (path) => basename(path) !== 'node_modules' && !skipped.includes(relative(ROOT, path)),
-  });
+  const { files } = JSON.parse(readRoot('package.json')) as { readonly files: string[] };
+  const atRoot = readdirSync(ROOT, { withFileTypes: true })
+    .filter((entry) => entry.isFile() && entry.name !== '.git')
+    .map(({ name }) => name);
+  const listed = globSync(
+    files.filter((entry) => !entry.startsWith('!')),
+    { cwd: ROOT },
+  );
+  for (const path of [...atRoot, ...listed])
+    cpSync(join(ROOT, path), join(copy, path), { recursive: true });
   // A checkout in which Compose has run holds this secret, which the tarball must omit.
   writeFileSync(join(copy, 'deploy/.env'), 'OMNIKV_TOKEN=secret\n');
   return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));
