@@ -1,6 +1,6 @@
 /**
- * The fault commands pause, resume and chaos on five real nodes. `check` and `verify` confirm that
- * they did no harm.
+ * The load of `bench`, and the faults of `pause` and `chaos`, on real nodes. `check` and `verify`
+ * confirm that they did no harm.
  */
 
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -17,11 +17,15 @@ interface NodeJson {
   readonly links: Readonly<Record<string, { readonly state: string }>>;
 }
 
+/** Under load, chaos needs five nodes to have two of them fail at once. */
+const NODE_COUNT = IS_WHOLE_SWEEP ? 5 : 3;
+const LAST = String(NODE_COUNT);
+
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
 
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '5');
+  await cluster.ok('init', '--nodes', LAST);
   await cluster.ok('start');
 });
 
@@ -35,7 +39,7 @@ async function ballotN(): Promise<number> {
   return parseBallot(ballot as string)?.n ?? 0;
 }
 
-const ALL_RUN = 'running running running running running';
+const ALL_RUN = Array(NODE_COUNT).fill('running').join(' ');
 
 interface Running {
   readonly child: ChildProcess;
@@ -68,6 +72,51 @@ function begin(...args: readonly string[]): Running {
   return { child, ended, shows };
 }
 
+const BRIEF = ['--concurrency', '8', '--keys', '20', '--duration', '200ms'];
+
+describe('bench', () => {
+  it.each(['put', 'get', 'incr', 'mixed'])('%s: reports the rate and latencies', async (op) => {
+    const answer = await cluster.json('bench', '--op', op, ...BRIEF);
+    expect(answer).toMatchObject({ ok: true, operation: op, errors: 0, unknown: 0 });
+    const { p50Ms, p99Ms, p999Ms, maxMs, opsPerSecond } = answer as unknown as Record<
+      string,
+      number
+    >;
+    expect(opsPerSecond).toBeGreaterThan(0);
+    expect(p50Ms).toBeGreaterThan(0);
+    expect([p50Ms, p99Ms, p999Ms, maxMs]).toEqual(
+      [p50Ms, p99Ms, p999Ms, maxMs].sort((a, b) => (a ?? 0) - (b ?? 0)),
+    );
+  });
+
+  it('reports as many increments as the counters hold', async () => {
+    await cluster.ok('del', ...Array.from({ length: 20 }, (_, i) => `bench-count-${i}`));
+    const answer = await cluster.json('bench', '--op', 'incr', ...BRIEF);
+    const scan = await cluster.json('scan', 'bench-count-');
+    const items = scan.items as { readonly value: { readonly value: string } }[];
+    const sum = items.reduce((total, item) => total + Number(item.value.value), 0);
+    // Each of the eight callers makes one warm-up call.
+    expect(sum).toBe((answer.operations as number) + 8);
+  });
+
+  it('prints a human-readable table', async () => {
+    const table = await cluster.ok('bench', '--value-size', '100', ...BRIEF);
+    expect(table).toMatch(/^operations +\d+$/m);
+    expect(table).toMatch(/^p99\.9 +\d+\.\d\d ms$/m);
+  });
+
+  it.each([
+    ['--concurrency', '0'],
+    ['--concurrency', '20000'],
+    ['--keys', '1e3'],
+    ['--value-size', '2000000'],
+    ['--duration', '5'],
+    ['--op', 'cas'],
+  ])('refuses %s %s', async (flag, value) => {
+    expect((await cluster.json('bench', flag, value)).status).toBe(64);
+  });
+});
+
 describe('pause and resume', () => {
   it('U7: show in status, as state and as links, and are undone by one command', async () => {
     expect(await cluster.ok('pause', '2')).toMatch(/^node 2 paused \(process \d+\)$/);
@@ -84,12 +133,14 @@ describe('pause and resume', () => {
     expect(nodes[0]?.links['2']?.state).toBe('paused');
     await cluster.ok('put', 'during', '1');
     const verified = await cluster.run(['verify']);
-    expect(verified.stdout).toMatch(/^4 nodes have applied 0\.\.\d+ with digest [0-9a-f]+$/m);
+    expect(verified.stdout).toMatch(
+      new RegExp(`^${NODE_COUNT - 1} nodes have applied 0\\.\\.\\d+ with digest [0-9a-f]+$`, 'm'),
+    );
     expect(verified.stderr).toContain('node 2 is paused: not compared');
     expect((await cluster.run(['recover', '2'])).stderr).toMatch(/next: omnikv resume 2/);
     expect(await cluster.ok('resume')).toBe('node 2 resumed');
     await cluster.ok('resume', '2');
-    expect(await cluster.ok('verify')).toMatch(/^5 nodes have applied/);
+    expect(await cluster.ok('verify')).toMatch(new RegExp(`^${NODE_COUNT} nodes have applied`));
   });
 
   it('S3: a resumed leader has lost its ballot, and serves no stale read', async () => {
@@ -108,8 +159,8 @@ describe('pause and resume', () => {
   it('a timed pause ends after its duration, or at once on Ctrl-C', async () => {
     expect(await cluster.ok('pause', '1', '3', '--for', '50ms')).toMatch(/node 3 resumed$/);
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      const pause = begin('pause', '4', '--for', '1m');
-      await pause.shows('node 4 paused');
+      const pause = begin('pause', '2', '--for', '1m');
+      await pause.shows('node 2 paused');
       expect(await statesOf()).toContain('paused');
       pause.child.kill(signal);
       expect(await pause.ended).toBe(130);
@@ -118,12 +169,12 @@ describe('pause and resume', () => {
   });
 
   it('pause rejects a node that cannot be paused, and then pauses none', async () => {
-    await cluster.ok('crash', '5');
-    const refused = await cluster.json('pause', '1', '5');
+    await cluster.ok('crash', LAST);
+    const refused = await cluster.json('pause', '1', LAST);
     expect(refused).toMatchObject({ status: 69, error: { code: 'OMNIKV_NODE_DOWN' } });
-    expect(await statesOf()).toBe('running running running running down');
+    expect(await statesOf()).toBe(ALL_RUN.replace(/running$/, 'down'));
     expect((await cluster.json('chaos', '--for', '1s')).error?.suggestions).toEqual([
-      'omnikv recover 5',
+      `omnikv recover ${LAST}`,
     ]);
     await cluster.ok('recover');
   });
@@ -212,8 +263,14 @@ describe('chaos', () => {
 
 describe('verify', () => {
   it('says that there is nothing to compare instead of reporting equal states', async () => {
-    await cluster.ok('stop', '2,3,4,5');
+    await cluster.ok('stop', ['2', '3', '4', '5'].slice(0, NODE_COUNT - 1).join());
     const answer = await cluster.json('verify');
     expect(answer).toMatchObject({ status: 69, error: { code: 'OMNIKV_UNREACHABLE' } });
   });
+});
+
+it('bench exits with 69 on a stopped cluster instead of reporting an empty measurement', async () => {
+  await cluster.ok('stop');
+  const answer = await cluster.json('bench', ...BRIEF, '--timeout', '1s');
+  expect(answer.status).toBe(69);
 });
