@@ -38,17 +38,15 @@ async function startDemo(): Promise<{ readonly url: string; readonly directory: 
   return { url, directory };
 }
 
-it.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
-  'leaves nothing behind when stopped by %s',
-  async (signal) => {
-    const { directory } = await startDemo();
-    child?.kill(signal);
-    await until(
-      () => !existsSync(directory),
-      () => `${directory} is still there`,
-    );
-  },
-);
+// The examples of the command in examples.e2e.test.ts end with SIGINT and SIGTERM.
+it('leaves nothing behind when it is killed', async () => {
+  const { directory } = await startDemo();
+  child?.kill('SIGKILL');
+  await until(
+    () => !existsSync(directory),
+    () => `${directory} is still there`,
+  );
+});
 
 describe.skipIf(findChromium() === undefined)(`its tour${withoutBrowser()}`, () => {
   it.runIf(IS_WHOLE_SWEEP)(
