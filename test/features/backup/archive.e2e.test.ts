@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
+import { discard } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until, wallClockMs } from '../../support/until.ts';
 
@@ -37,7 +38,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await archiver.stop();
-  await Promise.all([cluster.dispose(), restoredCluster.dispose()]);
+  await discard(cluster, restoredCluster);
 });
 
 it('finds the deletion, and copies the lost key back into the running cluster', async () => {

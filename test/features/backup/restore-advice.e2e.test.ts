@@ -8,6 +8,7 @@ import { freePorts } from '../../../bench/ports.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
 import type { CliResult } from '../../support/cli.ts';
 import { filledIn, printedIn } from '../../support/printed-command.ts';
+import { discard } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { wallClockMs } from '../../support/until.ts';
 
@@ -62,7 +63,7 @@ beforeAll(async () => {
 beforeEach(() => {
   target = `new ${++count}`;
 });
-afterAll(() => cluster.dispose());
+afterAll(() => discard(cluster));
 
 it('an export is imported instead', async () => {
   writeFileSync(cluster.path('keys.json'), '{"imported":"yes"}');

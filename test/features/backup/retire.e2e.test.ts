@@ -14,6 +14,7 @@ import {
 import { nodeFileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { ROOT } from '../../style/sources.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
+import { discard } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
@@ -49,7 +50,7 @@ beforeAll(async () => {
   for (const host of [db1, db2]) await host.ok('crash', 'all');
 }, 180_000);
 
-afterAll(() => Promise.all([db1, db2, db3].map((host) => host.dispose())));
+afterAll(() => discard(db1, db2, db3));
 
 it('why advises a rescue on the host of a stopped node', async () => {
   expect((await db3.run(['why'])).stdout).toContain('\n  omnikv rescue\n');

@@ -20,8 +20,8 @@ import { until } from '../../support/until.ts';
 /** The value spans several pieces of a download. */
 const LARGE = 'v'.repeat(700_000);
 
-async function startWithData(cluster: TempCluster): Promise<void> {
-  await cluster.ok('init', '--nodes', '1', '--redis');
+async function startWithData(cluster: TempCluster, ...flags: string[]): Promise<void> {
+  await cluster.ok('init', '--nodes', '1', ...flags);
   await cluster.ok('start');
   await cluster.run(['put', 'large', '-'], { input: LARGE });
   // An export leaves a snapshot behind.
@@ -62,16 +62,16 @@ async function saveAndRestore(cluster: TempCluster): Promise<void> {
   await expectData(cluster);
 }
 
-async function withCutSegment(): Promise<TempCluster> {
+async function withCutSegment(...flags: string[]): Promise<TempCluster> {
   const cluster = new TempCluster('c');
   onTestFinished(() => cluster.dispose());
-  await startWithData(cluster);
+  await startWithData(cluster, ...flags);
   truncateSync(filesIn(cluster, 'log').at(-1)!, 4_096);
   return cluster;
 }
 
 it('refuses at once after a segment was cut, and the advised backup saves the data', async () => {
-  const cluster = await withCutSegment();
+  const cluster = await withCutSegment('--redis');
   for (const words of [['stop'], ['restart'], ['restart', '--rolling'], ['restart', '--check']])
     await expectRefusal(cluster, ...words);
   await saveAndRestore(cluster);

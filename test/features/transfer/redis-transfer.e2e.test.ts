@@ -44,6 +44,15 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     expect(stderr).toContain('a Redis listens at this socket');
   });
 
+  it('is not written if the connection breaks', async () => {
+    redis.onRequest = (bytes) => !/select\r\n\$2\r\n15/i.test(String(bytes));
+    const result = await first.json('import', redis.url, '--skip-unsupported');
+    redis.onRequest = () => true;
+    expect(result.error).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
+    expect(result.error?.message).toMatch(/^the connection to redis:/);
+    expect(await redis.dumpCluster(first.directory)).toEqual([]);
+  });
+
   it('is not written by a dry run, or while anything cannot be copied', async () => {
     const dryRun = await first.json('import', redis.url, '--dry-run');
     expect(dryRun).toMatchObject({ ok: true, keys: SAMPLE_KEY_COUNT, imported: 0 });
@@ -68,15 +77,6 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
     ]) {
       expect(stderr).toContain(text);
     }
-    expect(await redis.dumpCluster(first.directory)).toEqual([]);
-  });
-
-  it('is not written if the connection breaks', async () => {
-    redis.onRequest = (bytes) => !/select\r\n\$2\r\n15/i.test(String(bytes));
-    const result = await first.json('import', redis.url, '--skip-unsupported');
-    redis.onRequest = () => true;
-    expect(result.error).toMatchObject({ code: 'OMNIKV_UNREACHABLE' });
-    expect(result.error?.message).toMatch(/^the connection to redis:/);
     expect(await redis.dumpCluster(first.directory)).toEqual([]);
   });
 

@@ -10,6 +10,7 @@ import { storePointer } from '../../../src/features/backup/archive/successor-pla
 import { ArchiverProcess } from '../../support/archiver-process.ts';
 import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
 import { patiently } from '../../support/patient-timeout.ts';
+import { discard } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { keepFlushesFor } from '../../support/undo-cluster.ts';
 import { wallClockMs } from '../../support/until.ts';
@@ -45,7 +46,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await archiver.stop();
-  await cluster.dispose();
+  await discard(cluster);
 });
 
 it('says so if nothing was flushed, and rejects a file and the archive of another cluster', async () => {

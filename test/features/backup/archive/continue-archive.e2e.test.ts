@@ -9,6 +9,7 @@ import { checkBackup, continueArchive } from '../../../../src/features/backup/ar
 import { type ArchiveEvent, PACE } from '../../../../src/features/backup/archive/write/context.ts';
 import { MockBucket } from '../../../support/mock-bucket.ts';
 import { useS3Endpoint } from '../../../support/s3-server.ts';
+import { discard } from '../../../support/kept-backup.ts';
 import { TempCluster } from '../../../support/temp-cluster.ts';
 import { until, wallClockMs } from '../../../support/until.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
@@ -30,7 +31,7 @@ beforeAll(async () => {
   await cluster.ok('start');
 });
 afterEach(() => void vi.unstubAllEnvs());
-afterAll(() => cluster.dispose());
+afterAll(() => discard(cluster));
 
 /** Returns a bucket in which the cluster has a place, and from which everything else has expired. */
 async function expiredBucket() {
