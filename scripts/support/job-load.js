@@ -4,8 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { loadBullMq } from '../../bench/redis/bullmq.ts';
 import { repeat } from './redis-load.js';
 
-/** Without a pause, the producer could build up a backlog that only prolongs the run. */
-const PAUSE_MS = 50;
+/**
+ * The pause after a job grows with the time that its addition took. At a fixed rate, the jobs would
+ * take the CPU time that a restarting node needs on a busy machine, and lengthen the log that it replays.
+ */
+const PAUSE = { perAddMs: 10, minMs: 50, maxMs: 500 };
 /** One job in this many stays in the cluster until the load stops. */
 const DELAYED_EVERY = 5;
 const DAY_MS = 86_400_000;
@@ -35,9 +38,12 @@ export async function startJobLoad(name, producerPath, workerPath) {
     });
   }
   await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
-  const stop = repeat(PAUSE_MS, (number) =>
-    queue.add('job', { number }, { delay: number % DELAYED_EVERY === 0 ? DAY_MS : 0 }),
-  );
+  const stop = repeat(0, async (number) => {
+    const startedAtMs = performance.now();
+    await queue.add('job', { number }, { delay: number % DELAYED_EVERY === 0 ? DAY_MS : 0 });
+    const pauseMs = PAUSE.perAddMs * (performance.now() - startedAtMs);
+    await sleep(Math.min(Math.max(pauseMs, PAUSE.minMs), PAUSE.maxMs));
+  });
   return async () => {
     const addedCount = await stop();
     await queue.promoteJobs();

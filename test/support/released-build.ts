@@ -1,10 +1,7 @@
 /** Builds of released commits, for the tests that run two releases side by side. */
 
-import { join } from 'node:path';
-import { execa } from 'execa';
-
 import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
-import { cliEnvironment } from './cli.ts';
+import { CommandHost } from './command-host.ts';
 
 export {
   REJECTED_COMMIT,
@@ -17,12 +14,18 @@ export async function releasedBuild(commit: string): Promise<string> {
   return builtCommit(commitOf(commit));
 }
 
+const hosts = new Map<string, CommandHost>();
+
 /** Returns a function that runs a release's command in `cwd`, and resolves to its standard output. */
 export async function releasedCommand(
   commit: string,
   cwd: string,
 ): Promise<(...words: string[]) => Promise<string>> {
-  const bin = join(await releasedBuild(commit), 'bin/run.js');
-  const run = execa({ cwd, env: cliEnvironment(), extendEnv: false });
-  return async (...words) => (await run(process.execPath, [bin, ...words])).stdout;
+  const root = await releasedBuild(commit);
+  const host = hosts.getOrInsertComputed(root, () => CommandHost.start({ root }));
+  return async (...words) => {
+    const { status, stdout, stderr } = await host.run(words, cwd);
+    if (status === 0) return stdout.trimEnd();
+    throw new Error(`omnikv ${words.join(' ')} of ${commit}: exit ${status}\n${stdout}${stderr}`);
+  };
 }
