@@ -1,10 +1,15 @@
 /**
  * Three hosts with TLS and an archiver upgrade from the previous release one by one, roll back, and
  * upgrade again. BullMQ runs throughout, on a gateway that the previous release has started.
+ *
+ * A cluster at feature level 8 keeps its results until the upgrade is finished. Level 9 changes the
+ * digits of a number that a script passes to a command, so a silent raise would make a script miss the
+ * members that it has stored.
  */
 
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../bench/ports.ts';
@@ -22,13 +27,14 @@ import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 
 const HOSTS = ['db1', 'db2', 'db3'];
+const ADD_NUMBER = "redis.call('SADD', KEYS[1], 0.1) return redis.call('SMEMBERS', KEYS[1])";
 const BEGINNINGS = [
   { name: 'a restored backup of level 4', isRestored: true },
   ...(IS_WHOLE_SWEEP ? [{ name: 'a new cluster', isRestored: false }] : []),
 ];
 
 it.for(BEGINNINGS)(
-  'hosts that began as $name lose and repeat no job',
+  'hosts that began as $name lose and repeat no job, and only `upgrade finish` changes their results',
   { timeout: 900_000 },
   async ({ isRestored }) => {
     const root = new TempCluster();
@@ -37,9 +43,16 @@ it.for(BEGINNINGS)(
       command(...line.split(' '), '--dir', dir, ...PATIENT);
     const current = (dir: string, line: string) => root.ok(...line.split(' '), '--dir', dir);
     const overview = async () => JSON.parse(await root.okOnce('upgrade', '--json', '--dir', 'db1'));
-    const levelOf = async () => (await overview()).level as number;
+    /** Runs the script through the gateway in `dir`. */
+    const results = async (dir = 'app') => {
+      const { level } = await overview();
+      const redis = new Redis({ path: root.path(dir, 'run/redis.sock') });
+      const members = await redis.eval(ADD_NUMBER, 1, 'numbers').finally(() => redis.disconnect());
+      return { level, members: new Set(members as string[]) };
+    };
     onTestFinished(async () => {
-      for (const dir of ['app', ...HOSTS]) await root.run(['stop', '--force', '--dir', dir]);
+      for (const dir of ['app', 'new-app', ...HOSTS])
+        await root.run(['stop', '--force', '--dir', dir]);
       await root.dispose();
     });
 
@@ -60,8 +73,12 @@ it.for(BEGINNINGS)(
     await joinAs('app', 'writer app');
     await previous('app', 'start redis');
     await previous('db1', 'wait --for synced');
-    const firstLevel = isRestored ? LOWEST_SERVED_LEVEL : SUPPORTED_LEVEL;
-    expect(await levelOf()).toBe(firstLevel);
+    const unchanged = isRestored
+      ? { level: LOWEST_SERVED_LEVEL, members: new Set(['0.10000000000000001']) }
+      : { level: SUPPORTED_LEVEL, members: new Set(['0.1']) };
+    expect(await results()).toEqual(unchanged);
+    await joinAs('new-app', 'writer new-app');
+    await current('new-app', 'start redis');
 
     const { startJobLoad } = await import(join(ROOT, 'scripts/support/job-load.js'));
     const socket = root.path('app/run/redis.sock');
@@ -69,21 +86,35 @@ it.for(BEGINNINGS)(
     for (const release of [current, previous, current]) {
       for (const [at, dir] of HOSTS.entries()) {
         await release(dir, 'restart --rolling');
+        if (at > 0) continue;
         // Each release leads followers of the other one.
-        if (at === 0) await release(dir, 'leader move 1');
+        await release(dir, 'leader move 1');
+        expect(await results(), 'in a mix of releases').toEqual(unchanged);
+        await release(dir, 'verify');
       }
       await release('db1', 'verify');
-      expect(await levelOf()).toBe(firstLevel);
+      for (const dir of ['app', 'new-app']) expect(await results(dir), dir).toEqual(unchanged);
     }
     expect(await stopJobs()).toBeGreaterThan(0);
+
+    await current('app', 'stop redis');
+    for (const dir of HOSTS) await current(dir, 'stop');
+    for (const dir of HOSTS.toReversed())
+      await current(dir, dir === 'db3' ? 'start --no-wait' : 'start');
+    expect(await results('new-app'), 'with only new processes').toEqual(unchanged);
 
     // A restart does not wait for the first report of its archiver, which names the release.
     await until(async () => (await overview()).archiver === 'current', "the archiver's report");
     await current('db1', 'upgrade finish --yes');
-    expect(await levelOf()).toBe(HIGHEST_LEVEL);
+    // The control: the script does notice the next level.
+    const members = new Set(['0.1', ...unchanged.members]);
+    expect(await results('new-app')).toEqual({ level: HIGHEST_LEVEL, members });
+    await current('db1', 'verify');
     const keys = contentsOf(await current('db1', 'export'));
     const restored = isRestored ? recordedContents('38d8db21')['level-4.backup']! : {};
-    expect(differingKeys(keys, restored).filter((key) => !key.startsWith('0 bull:'))).toEqual([]);
+    expect(differingKeys(keys, restored).filter((key) => !/^0 (bull:|numbers$)/.test(key))).toEqual(
+      [],
+    );
     await current('db1', 'stop');
     expect(await root.json('entries', 'archive', '--check')).toMatchObject({
       ranges: [{}],
