@@ -3,17 +3,22 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { connectToCluster, findCluster } from '../../src/core/cluster/index.ts';
+import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
+import { runWrites, unitOf } from '../../src/features/redis/key-readers/index.ts';
+import { CommandHost } from '../support/command-host.ts';
 import { untilHandedOver } from '../support/earlier-hand-over.ts';
+import { patiently } from '../support/patient-timeout.ts';
 import { releasedCommand } from '../support/released-build.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
-import type { TempCluster } from '../support/temp-cluster.ts';
+import { TempCluster } from '../support/temp-cluster.ts';
 import { until, wallClockMs } from '../support/until.ts';
 import { contentsOf, differingKeys, expectContents, recordedContents } from './contents.ts';
 import { copyOf, RELEASES, startIn, type Release } from './recorded-data.ts';
 
-const TIMEOUT_MS = 600_000;
+vi.setConfig({ testTimeout: 600_000 });
 
 function keyFlags({ keyFile }: Release): string[] {
   return keyFile === undefined ? [] : ['--key-file', keyFile];
@@ -78,71 +83,46 @@ async function continueArchive(copy: TempCluster, release: Release): Promise<voi
 }
 
 describe.each(RELEASES)('release $commit', (release) => {
-  const { commit, backups = [], exports = [], archive, flushIdx } = release;
+  const { commit, backups = [], archive, flushIdx } = release;
 
-  it(
-    'its cluster serves, takes writes, continues its archive and restarts',
-    { timeout: TIMEOUT_MS },
-    async () => {
-      const copy = copyOf(commit);
-      const run = (...words: string[]) => copy.ok(...words, '--dir', 'cluster');
-      await run('verify', '--files');
-      await startIn(copy, 'cluster');
-      expectContents(commit, 'cluster', await run('export'));
-      await expectLogins(copy, 'cluster', release);
-      await run('put', 'later', '1');
-      await expectServedLevel(copy, 'cluster');
-      await continueArchive(copy, release);
-      await run('del', 'later');
-      await run('wait', '--for', 'synced');
-      await run('verify');
-      await run('stop');
-      expectContents(
-        commit,
-        'cluster',
-        await copy.ok('export', '--from', 'cluster/data', ...ttlFlags(release)),
-      );
-    },
-  );
-
-  it.for(backups)(
-    'its backup %s can be exported and restored',
-    { timeout: TIMEOUT_MS },
-    async (file) => {
-      const copy = copyOf(commit);
-      const flags = [...keyFlags(release), ...ttlFlags(release)];
-      expectContents(commit, file, await copy.ok('export', file, ...flags));
-      const hasUsers =
-        release.logins !== undefined && file.startsWith('level') && !release.lacksClock;
-      const users = hasUsers ? ['--keep-users', '--redis'] : [];
-      await copy.ok('restore', file, ...flags, ...users, '--nodes', '1', '--dir', 'new');
-      await startIn(copy, 'new');
-      expectContents(commit, file, await copy.ok('export', '--dir', 'new'));
-      if (hasUsers) await expectLogins(copy, 'new', release);
-      await copy.ok('put', 'later', '1', '--ttl', '1h', '--dir', 'new');
-      await expectServedLevel(copy, 'new');
-    },
-  );
-
-  it.for(exports)('its export %s can be imported', { timeout: TIMEOUT_MS }, async (file) => {
+  it('its cluster serves, takes writes, continues its archive and restarts', async () => {
     const copy = copyOf(commit);
-    await copy.ok('init', '--nodes', '1', '--dir', 'new');
-    await startIn(copy, 'new');
-    await copy.ok(
-      'import',
-      file,
-      ...(file.endsWith('.age') ? keyFlags(release) : []),
-      '--dir',
-      'new',
+    const run = (...words: string[]) => copy.ok(...words, '--dir', 'cluster');
+    await run('verify', '--files');
+    await startIn(copy, 'cluster');
+    expectContents(commit, 'cluster', await run('export'));
+    await expectLogins(copy, 'cluster', release);
+    await run('put', 'later', '1');
+    await expectServedLevel(copy, 'cluster');
+    await continueArchive(copy, release);
+    await run('del', 'later');
+    await run('wait', '--for', 'synced');
+    await run('verify');
+    await run('stop');
+    expectContents(
+      commit,
+      'cluster',
+      await copy.ok('export', '--from', 'cluster/data', ...ttlFlags(release)),
     );
-    // Older lines hold what was left of each TTL, so the deadlines depend on the day of the import.
-    const nowMs = file.includes('.ndjson') && !release.hasDatedLines ? 0 : wallClockMs();
-    expectContents(commit, file, await copy.ok('export', '--dir', 'new'), nowMs);
+  });
+
+  it.for(backups)('its backup %s can be exported and restored', async (file) => {
+    const copy = copyOf(commit);
+    const flags = [...keyFlags(release), ...ttlFlags(release)];
+    expectContents(commit, file, await copy.ok('export', file, ...flags));
+    const hasUsers =
+      release.logins !== undefined && file.startsWith('level') && !release.lacksClock;
+    const users = hasUsers ? ['--keep-users', '--redis'] : [];
+    await copy.ok('restore', file, ...flags, ...users, '--nodes', '1', '--dir', 'new');
+    await startIn(copy, 'new');
+    expectContents(commit, file, await copy.ok('export', '--dir', 'new'));
+    if (hasUsers) await expectLogins(copy, 'new', release);
+    await copy.ok('put', 'later', '1', '--ttl', '1h', '--dir', 'new');
+    await expectServedLevel(copy, 'new');
   });
 
   it.for(archive === undefined ? [] : [archive])(
     'its %s can be read and restored',
-    { timeout: TIMEOUT_MS },
     async (place) => {
       const copy = copyOf(commit);
       const words = [place, ...keyFlags(release)];
@@ -155,6 +135,31 @@ describe.each(RELEASES)('release $commit', (release) => {
       expectContents(commit, source, await copy.ok('export', '--dir', 'new'));
     },
   );
+});
+
+describe('an import into an empty store', () => {
+  const target = new TempCluster();
+  beforeAll(async () => {
+    await target.ok('init', '--nodes', '1');
+    await target.ok('start');
+  });
+  afterAll(() => target.dispose());
+
+  it.for(
+    RELEASES.flatMap((release) => (release.exports ?? []).map((file) => ({ ...release, file }))),
+  )('has all keys of the export $file of release $commit', async ({ file, ...release }) => {
+    const cluster = findCluster({ features: CLUSTER_FEATURES, directory: target.directory });
+    const client = await connectToCluster(cluster);
+    const flushes = [unitOf(0, [['FLUSHALL']]), unitOf(0, [['FUNCTION', 'FLUSH']])];
+    await runWrites(client, flushes, { deadlineMs: 90_000 }).finally(() => client.close());
+    expect(await target.ok('export')).toBe('');
+
+    const key = file.endsWith('.age') ? keyFlags(release) : [];
+    await copyOf(release.commit).ok('import', file, ...key, '--dir', target.directory);
+    // Older lines hold what was left of each TTL, so the deadlines depend on the day of the import.
+    const nowMs = file.includes('.ndjson') && !release.hasDatedLines ? 0 : wallClockMs();
+    expectContents(release.commit, file, await target.ok('export'), nowMs);
+  });
 });
 
 const STAGGERED = RELEASES.filter(
@@ -172,18 +177,17 @@ function continuerOf(commit: string): string {
 
 it.for(STAGGERED)(
   'the nodes of release $commit agree on all keys after they stopped at different points of the log',
-  { timeout: TIMEOUT_MS },
   async ({ commit }) => {
     const copy = copyOf(commit);
     const command = await releasedCommand(continuerOf(commit), copy.path('cluster'));
     const released = (line: string) => command(...line.split(' '));
-    const patiently = (line: string) => released(`${line} --timeout 90s`);
+    const waiting = (line: string) => released(`${line} --timeout 90s`);
     const [first, second, third] = commit === '220eb36' ? [1, 3, 4] : [1, 2, 3];
-    await patiently('start');
-    await patiently('wait --for synced');
-    await untilHandedOver(() => patiently(`leader move ${first}`));
+    await waiting('start');
+    await waiting('wait --for synced');
+    await untilHandedOver(() => waiting(`leader move ${first}`));
     await released(`crash ${third}`);
-    await patiently('put on-two 1');
+    await waiting('put on-two 1');
     await released(`pause ${second}`);
     // Only the leader stores this write, so it may or may not survive.
     await expect(released('put on-one 1 --timeout 1s')).rejects.toThrow('OMNIKV_');
@@ -208,9 +212,8 @@ it.for([
   { commit: '2967d478', dir: 'cluster', db: '0', flushedAt: '2027-01-09T12:17:06Z' },
 ])(
   'a flush that release $commit has kept can be undone',
-  { timeout: TIMEOUT_MS },
   async ({ commit, dir, db, flushedAt }) => {
-    const copy = copyOf(commit, 'own');
+    const copy = copyOf(commit);
     const preload = `--require ${JSON.stringify(join(import.meta.dirname, 'shifted-clock.cjs'))}`;
     const shiftMs = Date.parse(flushedAt) + 3_600_000 - wallClockMs();
     const environment = {
@@ -218,25 +221,23 @@ it.for([
       OMNIKV_NODE_OPTIONS: preload,
       OMNIKV_TEST_SHIFT_MS: String(shiftMs),
     };
+    const host = CommandHost.start({ environment });
+    const attempt = (...words: string[]) =>
+      host.run(patiently([...words, '--dir', dir]), copy.directory, environment);
     const run = async (...words: string[]) => {
-      const { status, stdout, stderr } = await copy.run([...words, '--dir', dir], { environment });
+      const { status, stdout, stderr } = await attempt(...words);
       expect(status, stdout + stderr).toBe(0);
       return stdout;
     };
-    try {
-      await run('start');
-      const { flushes } = JSON.parse(
-        (await copy.run(['undo', '--db', db, '--json', '--dir', dir], { environment })).stdout,
-      );
-      const { index } = flushes.find(({ databases }: { databases: number[] }) =>
-        databases.includes(Number(db)),
-      );
-      const jobs = dir === 'flushed' ? ['--keep-jobs'] : [];
-      await run('undo', '--before', String(index), ...jobs, '--yes', '--save', 'saved.omnikv');
-      expectContents(commit, 'the undone flush', await run('export'), wallClockMs() + shiftMs);
-    } finally {
-      await run('stop', '--force');
-    }
+    onTestFinished(async () => void (await run('stop', '--force').finally(() => host.close())));
+    await run('start');
+    const { flushes } = JSON.parse((await attempt('undo', '--db', db, '--json')).stdout);
+    const { index } = flushes.find(({ databases }: { databases: number[] }) =>
+      databases.includes(Number(db)),
+    );
+    const jobs = dir === 'flushed' ? ['--keep-jobs'] : [];
+    await run('undo', '--before', String(index), ...jobs, '--yes', '--save', 'saved.omnikv');
+    expectContents(commit, 'the undone flush', await run('export'), wallClockMs() + shiftMs);
   },
 );
 
