@@ -10,8 +10,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import type { Kv } from '../../src/client.ts';
+import { Client } from '../../src/core/client/client.ts';
 import { parseHistory } from '../../src/lab/checker/index.ts';
 import { discardCluster, findCluster } from '../../src/core/cluster/index.ts';
 import { OmnikvError } from '../../src/core/base/errors.ts';
@@ -20,7 +22,7 @@ import {
   type StartClusterOptions,
   type TestCluster,
 } from '../../src/lab/testing/index.ts';
-import { cliEnvironment } from '../support/cli.ts';
+import { cliEnvironment, runCli } from '../support/cli.ts';
 import { sweep } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 import { connectToCluster } from '../support/handle.ts';
@@ -73,9 +75,15 @@ afterAll(async () => {
 });
 
 describe('a cluster in a test', () => {
+  let cluster: TestCluster;
+  let kv: Kv;
+  beforeAll(async () => {
+    cluster = await start({ record: true });
+    kv = await cluster.connect();
+  });
+  afterAll(() => cluster.close());
+
   it('S2: loses nothing when its leader dies under load', async () => {
-    await using cluster = await start({ record: true });
-    const kv = await cluster.connect();
     const keys = Array.from({ length: 100 }, (_, i) => `order:${i}`);
     const writes = Promise.all(keys.map(async (key, i) => await kv.put(key, BigInt(i))));
     await cluster.crash('leader');
@@ -84,23 +92,7 @@ describe('a cluster in a test', () => {
     await cluster.verify();
   });
 
-  it('replaces nodes, the leader among them, while a program writes', async () => {
-    await using cluster = await start({ record: true });
-    const kv = await cluster.connect();
-    const writes = Array.from({ length: 200 }, (_, i) => kv.put(`order:${i}`, BigInt(i)));
-    await cluster.crash('2');
-    await cluster.replace('2');
-    await cluster.replace('leader');
-    await Promise.all(writes);
-    expect(findCluster({ features: CLUSTER_FEATURES, directory: cluster.dir }).pids).toHaveLength(
-      3,
-    );
-    await cluster.verify();
-  });
-
   it('offers the same faults as the command line, under the same names', async () => {
-    await using cluster = await start({ record: true });
-    const kv = await cluster.connect();
     await kv.put('a', 1n);
     await cluster.pause('leader');
     await kv.put('a', 2n);
@@ -121,10 +113,83 @@ describe('a cluster in a test', () => {
     await cluster.verify();
   });
 
+  it('loses no acknowledged write when the stalled leader crashes', async () => {
+    await cluster.slowDisk('all', { delayMs: 5 });
+    await kv.put('a', 1n);
+    await cluster.stallDisk('leader');
+    await kv.put('a', 2n);
+    await cluster.crash('all');
+    await cluster.healDisk();
+    await cluster.recover();
+    expect(await kv.get('a')).toBe(2n);
+    await cluster.verify();
+    await expect(cluster.slowDisk('1', { delayMs: -1 })).rejects.toThrow('delayMs is -1');
+  });
+
+  it('rejects a fault if a running node has not applied it, but not for a paused one', async () => {
+    await cluster.pause('3');
+    await cluster.slowDisk('3', { delayMs: 1 });
+    await cluster.resume();
+    const send = Reflect.get(Client.prototype, 'send');
+    const spy = vi.spyOn(Client.prototype, 'send').mockImplementation(function (
+      this: Client,
+      ...args
+    ) {
+      if (args[0].kind !== 'reloadFaults') return send.apply(this, args);
+      return Promise.reject(new OmnikvError('OMNIKV_UNREACHABLE', 'no answer'));
+    });
+    onTestFinished(() => spy.mockRestore());
+    const calls = [
+      cluster.stallDisk('1'),
+      cluster.slowDisk('1', { delayMs: 1 }),
+      cluster.cut('1-2'),
+      cluster.chaos({ forMs: 60_000, mix: 'disk' }),
+    ];
+    const errors = await Promise.all(calls.map((call) => call.catch(String)));
+    for (const error of errors)
+      expect(error).toMatch(/node \d has not applied the fault: no answer/);
+    spy.mockRestore();
+    await cluster.heal();
+    await cluster.healDisk();
+    await cluster.waitFor('synced');
+  });
+
+  it('replaces nodes, the leader among them, while a program writes', async () => {
+    const writes = Array.from({ length: 200 }, (_, i) => kv.put(`order:${i}`, BigInt(i)));
+    await cluster.crash('2');
+    await cluster.replace('2');
+    await cluster.replace('leader');
+    await Promise.all(writes);
+    expect(findCluster({ features: CLUSTER_FEATURES, directory: cluster.dir }).pids).toHaveLength(
+      3,
+    );
+    await cluster.verify();
+  });
+});
+
+describe('a cluster of one node in a test', () => {
+  let cluster: TestCluster;
+  beforeAll(async () => void (cluster = await start({ nodes: 1 })));
+  afterAll(() => cluster.close());
+
+  it('delays a write on a faulty disk, although it skips syncs', async () => {
+    const kv = await cluster.connect();
+    await kv.put('a', 1n);
+    await cluster.stallDisk('1');
+    let isAcknowledged = false;
+    const write = kv.put('a', 2n, { deadlineMs: 100_000 }).then(() => (isAcknowledged = true));
+    await until(async () => {
+      const status = await runCli(['status', '--dir', cluster.dir], { process: 'shared' });
+      return isAcknowledged || (status.stdout + status.stderr).includes('the disk of node 1');
+    }, 'the node names its disk');
+    expect(isAcknowledged).toBe(false);
+    await cluster.slowDisk('1', { delayMs: 1 });
+    await write;
+  });
+
   it('says what is wrong with a call, and what a test can do', async () => {
     const two = 2 as unknown as string;
     expect(await codeOf(start({ nodes: 0 }))).toBe('OMNIKV_USAGE');
-    await using cluster = await start({ nodes: 1 });
     const problem = await cluster.crash('leadr').catch((error: unknown) => error);
     expect(problem).toMatchObject({ code: 'OMNIKV_UNKNOWN_NODE' });
     expect((problem as OmnikvError).message).toContain('did you mean leader?');
@@ -227,7 +292,7 @@ describe('cleanup', () => {
   });
 
   it('keeps the history after a wrong response, but stops all processes', async () => {
-    const cluster = await start({ record: true });
+    const cluster = await start({ nodes: 1, record: true });
     const kv = await cluster.connect();
     await kv.put('a', 1n);
     // This write is not recorded, so it looks as if the store had invented the value.

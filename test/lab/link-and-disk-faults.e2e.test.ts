@@ -1,12 +1,13 @@
 /**
- * The link fault commands on three real nodes: what they write, print and reject. The transport
- * tests check that frames really stop.
+ * The commands for link and disk faults on three real nodes: what they write, print and reject. The
+ * transport tests check that frames really stop, and tests in virtual time check the disks' delays.
  */
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { parseLinksFile } from '../../src/core/config/links-file.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
+import { until } from '../support/until.ts';
 
 interface NodeJson {
   readonly pid: number;
@@ -21,10 +22,10 @@ beforeAll(async () => {
   await cluster.ok('start');
 });
 
-beforeEach(async () => {
+async function healAll(): Promise<void> {
   await cluster.ok('heal');
   await cluster.ok('wait', '--for', 'synced');
-});
+}
 
 function links(): string {
   const { faults } = parseLinksFile(readFileSync(cluster.path('run', 'links.json')));
@@ -50,6 +51,8 @@ async function isCutBy(from: number, to: number): Promise<boolean | undefined> {
 }
 
 describe('cut and heal', () => {
+  beforeEach(healAll);
+
   it('U7: cut is recorded in run/links.json, heal removes it, and both are idempotent', async () => {
     expect(await cluster.ok('cut', '1-3')).toBe('node 1 - node 3: cut');
     expect(links()).toBe('1>3 3>1');
@@ -71,9 +74,11 @@ describe('cut and heal', () => {
     expect(await leader()).not.toBe(cutOff);
   });
 
-  it('a cut survives a crash and recovery of the nodes', async () => {
+  it('a cut survives a crash and recovery of the nodes, and a scenario is rejected meanwhile', async () => {
     await cluster.ok('cut', '1>3');
     await cluster.ok('crash', '1', '3');
+    const { error } = await cluster.json('scenario', 'chained');
+    expect([error?.code, error?.suggestions]).toEqual(['OMNIKV_NODE_DOWN', ['omnikv recover 1']]);
     expect(links()).toBe('1>3');
     expect(await cluster.ok('cut', '3>1')).toBe('node 3 > node 1: cut');
     await cluster.ok('recover');
@@ -123,6 +128,8 @@ describe('cut and heal', () => {
 });
 
 describe('cut and link', () => {
+  beforeEach(healAll);
+
   it('cut accepts all links of a node, and all links between groups', async () => {
     expect(await cluster.ok('cut', '2-others', '--for', '30s')).toMatch(
       /^node 1 - node 2: cut, heals in 30 s\nnode 2 - node 3: cut, heals in 30 s$/,
@@ -146,6 +153,8 @@ describe('cut and link', () => {
 });
 
 describe('scenario', () => {
+  beforeEach(healAll);
+
   it('says which nodes it chose and why, and heal undoes it', async () => {
     await leader();
     const text = await cluster.ok('scenario', 'chained');
@@ -174,6 +183,8 @@ describe('scenario', () => {
 });
 
 describe('bad input', () => {
+  beforeAll(healAll);
+
   it.each([
     [['cut', '1'], 'OMNIKV_USAGE', 64],
     [['cut', '2-2'], 'OMNIKV_USAGE', 64],
@@ -196,13 +207,87 @@ describe('bad input', () => {
     expect(refused.error?.suggestions.length).toBeGreaterThan(0);
     expect(links()).toBe('');
   });
+});
 
-  it('a scenario is rejected while a node is down', async () => {
-    await cluster.ok('crash', '2');
-    const refused = await cluster.json('scenario', 'chained');
-    expect(refused.error?.code).toBe('OMNIKV_NODE_DOWN');
-    expect(refused.error?.suggestions).toEqual(['omnikv recover 2']);
-    await cluster.ok('recover');
+function eventsOf(pid: number): readonly string[] {
+  const text = readFileSync(cluster.path('logs', `node${pid}.log`), 'utf8');
+  return text
+    .trim()
+    .split('\n')
+    .map((line) => (JSON.parse(line) as { event: string }).event);
+}
+
+describe('omnikv disk', () => {
+  beforeEach(healAll);
+
+  it('injects, replaces, lists and heals the faults of the named nodes', async () => {
+    const delayed = await cluster.ok('disk', '1,2', '--delay', '5ms', '--for', '1h');
+    expect(delayed).toMatch(/^disk of node 1: delay 5 ms, heals in .*\ndisk of node 2: delay 5 ms/);
+    const stalled = { pid: 2, isStalled: true, delayMs: 0, expiresAtEpochMs: null };
+    expect(await cluster.json('disk', '2', '--stall')).toMatchObject({ changed: [stalled] });
+    expect(await cluster.ok('disk', '1', '--heal')).toMatch(/^disk of node 1: healed$/m);
+    expect(await cluster.json('disk')).toMatchObject({ faults: [stalled] });
+    expect(await cluster.json('status')).toMatchObject({ diskFaults: [stalled] });
+    const { stdout, stderr } = await cluster.run(['status']);
+    expect(stdout).toContain('injected into the disk of node 2: stalled');
+    expect(stderr).not.toContain('stored fault');
+    expect(await cluster.json('heal', '1-2')).not.toHaveProperty('changedDisks');
+    expect(await cluster.json('heal')).toMatchObject({ changedDisks: [stalled] });
+    expect(await cluster.json('disk')).toMatchObject({ faults: [] });
+  });
+
+  it.each([
+    [['2'], 'needs one of --delay, --stall, --heal'],
+    [['--stall'], 'needs NODES for --stall'],
+    [['2', '--stall', '--heal'], '--stall and --heal exclude each other'],
+    [['2', '--heal', '--for', '1s'], '--for needs --delay or --stall'],
+    [['2', '--delay', '300'], 'is not a duration'],
+    [['9', '--stall'], 'there is no node 9'],
+  ])('rejects %j and injects nothing', async (words, message) => {
+    const { status, stderr } = await cluster.run(['disk', ...words]);
+    expect(status).not.toBe(0);
+    expect(stderr).toContain(message);
+    expect(await cluster.json('disk')).toMatchObject({ faults: [] });
+  });
+
+  it('acknowledges no write while all disks are stalled, and resumes after heal', async () => {
+    await cluster.ok('disk', 'all', '--stall');
+    expect((await cluster.run(['put', 'a', '1', '--timeout', '300ms'])).status).not.toBe(0);
+    await cluster.ok('disk', '--heal');
+    await cluster.ok('put', 'b', '2');
+  });
+
+  it('makes a rolling restart refuse to stop a node that the quorum needs', async () => {
+    await cluster.ok('disk', '3', '--stall');
+    await cluster.ok('put', 'd', '4');
+    await until(
+      async () => /has stalled/.test((await cluster.run(['why'])).stdout),
+      'why to name the stalled disk',
+    );
+    const { error } = await cluster.json('restart', '1,2', '--rolling');
+    expect(error?.message).toContain('there would be no quorum: node 3 has stalled');
+  });
+
+  it('is healed again when chaos ends', async () => {
+    const output = await cluster.ok('chaos', '--for', '2500ms', '--seed', '42', '--mix', 'disk');
+    expect(output).toMatch(/(stall|delay) the disk of node (\d).*\n.*heal the disk of node \2\n/);
+    expect(await cluster.json('disk')).toMatchObject({ faults: [] });
+  });
+
+  it('lets a stalled node stop cleanly, and keeps the fault across a restart', async () => {
+    await cluster.ok('disk', '2', '--stall');
+    await cluster.ok('put', 'c', '3');
+    await cluster.ok('stop', '2');
+    expect(eventsOf(2).at(-1)).toBe('stopped');
+    await cluster.ok('start', '2');
+    await until(() => {
+      const events = eventsOf(2);
+      return events.slice(events.lastIndexOf('stopped')).includes('disk-fault');
+    }, 'the new process to log the fault');
+    await cluster.ok('disk', 'all', '--stall');
+    await cluster.ok('crash', 'all');
+    const { error } = await cluster.json('recover', '--timeout', '1s');
+    expect(error?.suggestions).toContain('omnikv disk --heal');
   });
 });
 
