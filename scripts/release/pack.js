@@ -1,31 +1,55 @@
 /**
- * Packs a commit that has passed the release check, and tries the tarball elsewhere. It then writes the
- * tarball to release/, with the record of that check, an SBOM and checksums.
+ * Packs a commit that has passed the release check, for npm and with Node.js, and tries each package
+ * elsewhere. It then writes them to release/, with the record of that check, an SBOM and checksums.
+ *
+ * npm run release [-- --node-licence FILE]
  */
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { execa } from 'execa';
 import { Redis } from 'ioredis';
 
 import { inRoot } from '../build/files.js';
+import {
+  findNodeLicence,
+  LICENCE_ADVICE,
+  Refusal,
+  requirePortableNode,
+} from '../package/node-runtime.ts';
+import { buildPackages, canBuildDeb } from '../package/packages.ts';
 import { currentTests } from './kept-results.js';
 import { openParts, recordOf } from './validity.js';
 import { readSource, recordTree } from './working-tree.js';
 
 const ENTRY_POINTS = ['omnikv', 'omnikv/client', 'omnikv/testing'];
 
-/** Installs the tarball in `cwd`, and checks that a write survives a crash of all nodes. */
-async function tryTarball(cwd, filename) {
+async function tryNpmPackage(cwd, tarball) {
   const run = execa({ cwd });
   writeFileSync(join(cwd, 'package.json'), '{}\n');
-  await run`npm install --offline --no-audit --no-fund ./${filename}`;
+  await run`npm install --offline --no-audit --no-fund ${tarball}`;
   for (const name of ENTRY_POINTS) await run`node -e ${`require('${name}'); import('${name}')`}`;
+  await tryCommand(cwd, join(cwd, 'node_modules/.bin/omnikv'));
+}
+
+/** Unpacks both packages below `directory`, without installing them. */
+async function tryPackages(directory, { tarball, deb }) {
+  const [fromTar, fromDeb] = ['tar', 'deb'].map((name) => join(directory, name));
+  mkdirSync(fromTar);
+  await execa`tar -xf ${tarball} -C ${fromTar}`;
+  await execa`dpkg-deb --extract ${deb} ${fromDeb}`;
+  for (const command of [join(fromTar, 'omnikv/omnikv'), join(fromDeb, 'usr/bin/omnikv')])
+    await tryCommand(mkdtempSync(join(directory, 'cluster-')), command);
+}
+
+/** Creates a cluster in `cwd`, and checks that a write survives a crash of all nodes. */
+async function tryCommand(cwd, command) {
   // The directory is explicit, so that no variable can direct the crash at another cluster.
-  const omnikv = (...words) => run`node_modules/.bin/omnikv ${words} --dir ${cwd}`;
+  const omnikv = (...words) => execa({ cwd })`${command} ${words} --dir ${cwd}`;
   const redis = new Redis({ path: join(cwd, 'run/redis.sock'), lazyConnect: true });
   await omnikv('init', '--nodes', '3', '--redis');
   try {
@@ -55,6 +79,21 @@ function refuse(...lines) {
   process.exit(1);
 }
 
+function requireNodeLicence() {
+  const { values } = parseArgs({ options: { 'node-licence': { type: 'string' } } });
+  try {
+    requirePortableNode();
+    const licence = findNodeLicence(values['node-licence']);
+    if (licence !== undefined) return resolve(licence);
+    throw new Refusal(`A release must include the licence of Node.js. ${LICENCE_ADVICE}`);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    return refuse(error.message);
+  }
+}
+
+const nodeLicence = requireNodeLicence();
+if (!(await canBuildDeb())) refuse('A release includes a .deb, so install dpkg-deb.');
 const inCheckout = execa({ cwd: inRoot() });
 const { stdout: changes } = await inCheckout`git status --porcelain --untracked-files=normal`;
 if (changes !== '')
@@ -74,12 +113,19 @@ try {
   const { name, version } = JSON.parse(readFileSync(inRoot('package.json'), 'utf8'));
   const stem = `${name}-${version}`;
   await inCheckout`npm pack --ignore-scripts=false --pack-destination ${directory}`;
-  await tryTarball(directory, `${stem}.tgz`);
+  const [npmTarball, project] = [join(directory, `${stem}.tgz`), join(directory, 'npm')];
+  mkdirSync(project);
+  await tryNpmPackage(project, npmTarball);
+  const packages = await buildPackages({ npmTarball, nodeLicence, outputDirectory: directory });
+  await tryPackages(directory, packages);
   assert.equal(recordTree(inRoot()), source.tree, 'the source has changed while it was packed');
   writeRelease([
-    [`${stem}.tgz`, readFileSync(join(directory, `${stem}.tgz`))],
+    ...[npmTarball, packages.tarball, packages.deb].map((path) => [
+      basename(path),
+      readFileSync(path),
+    ]),
     [`${stem}.checks.json`, `${JSON.stringify(recordOf(tests, source), undefined, 2)}\n`],
-    [`${stem}.cdx.json`, readFileSync(join(directory, 'node_modules/omnikv/dist/sbom.cdx.json'))],
+    [`${stem}.cdx.json`, packages.sbom],
   ]);
 } finally {
   rmSync(directory, { recursive: true, force: true });

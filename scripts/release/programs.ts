@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'omnikv-programs');
-/** Root's home is closed to other users, who run PostgreSQL, and Node.js in some tests. */
+/** Root's home is closed to other users, who run PostgreSQL. */
 const UNPRIVILEGED_CACHE = process.getuid?.() === 0 ? '/var/cache/omnikv-programs' : CACHE;
 
 /** Each program comes from a package of Debian or of conda-forge, unless it is `manual`. */
@@ -41,7 +41,11 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
     check: 'mvn --quiet --file test/support/maven/pom.xml validate',
   },
   nft: { debian: 'nftables' },
-  node: { conda: 'nodejs=26.10', cache: UNPRIVILEGED_CACHE, check: 'node --version | grep ^v26' },
+  // The packages contain this program, and conda-forge's build needs libraries that other hosts lack.
+  node: {
+    manual: 'Node.js 26 from nodejs.org',
+    check: `node --version | grep ^v26 && node -p process.config.variables.node_shared | grep false`,
+  },
   openssl: { debian: 'openssl' },
   postgres: {
     conda: 'postgresql=18',

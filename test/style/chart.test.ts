@@ -29,7 +29,7 @@ it('the rendered budget of three nodes protects an unready pod too', () => {
 
 it('the image follows the security releases of the Node.js that the release check runs', () => {
   const versions = readRoot('deploy/Dockerfile').match(/(?<=^FROM node:)\S+/gm);
-  const [, series] = /\bnode: {\s+conda: 'nodejs=(\d+)/.exec(
+  const [, series] = /\bnode: {\s+manual: 'Node\.js (\d+)/.exec(
     readRoot('scripts/release/programs.ts'),
   )!;
   expect(versions).toEqual(Array(2).fill(`${series}-slim`));
