@@ -21,6 +21,7 @@ import {
   prose,
   scale,
   statefulSetOf,
+  systemctl,
   withoutFlag,
   type Line,
 } from './command-lines.ts';
@@ -38,6 +39,11 @@ export function joinHost(
   const there = { place: `on ${host}`, host };
   if ('hasMembers' in audience && audience.hasMembers) {
     if (audience.supervisor === 'kubernetes') return emptyPods([podOf(host)], audience, '--force');
+    if (audience.supervisor === 'systemd') {
+      // A single node admits the others together, so this start must not wait for the next one.
+      const start = systemctl(audience, 'enable', '--now', '--no-block');
+      return [{ ...start, host, place: `on ${host}, with an empty cluster directory` }];
+    }
     const text = 'start the node with its usual command line and an empty directory';
     return [{ ...prose(text), ...there }];
   }

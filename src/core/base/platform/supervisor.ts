@@ -2,9 +2,15 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
+import { join } from 'node:path';
 
 import type { SupervisedAudience, Supervision } from '../advice/index.ts';
 import { readContainerId, readServiceUnit } from './linux/process-facts.ts';
+
+/** An admin's copy of the unit overrides the one from the Debian package. */
+const UNIT_FILES = ['etc/systemd/system/omnikv.service', 'usr/lib/systemd/system/omnikv.service'];
+/** docs/operate/deploy.md puts the token of `--members` here. */
+const TOKEN_FILE = 'etc/omnikv/token';
 
 export function detectSupervision(hasMembers: boolean, pid?: number): Supervision {
   const { KUBERNETES_SERVICE_HOST, NOTIFY_SOCKET, INVOCATION_ID } = process.env;
@@ -46,11 +52,18 @@ function isLoginDirectory(directory: string): boolean {
 }
 
 /** The reader of a command that creates a node in the directory of the installed unit. */
-export function installedUnitAudience(directory: string): SupervisedAudience | undefined {
+export function installedUnitAudience(
+  directory: string,
+  root = '/',
+): SupervisedAudience | undefined {
+  const file = UNIT_FILES.map((path) => join(root, path)).find(existsSync);
+  if (file === undefined) return undefined;
   try {
-    const unit = readFileSync('/etc/systemd/system/omnikv.service', 'utf8');
+    const unit = readFileSync(file, 'utf8');
     if (!unit.split('\n').includes(`WorkingDirectory=${directory}`)) return undefined;
-    return commandAudience({ supervisor: 'systemd', name: 'omnikv', hasMembers: false }, directory);
+    // Only root can read the unit's flags, so the token's file stands for `--members`.
+    const hasMembers = existsSync(join(root, TOKEN_FILE));
+    return commandAudience({ supervisor: 'systemd', name: 'omnikv', hasMembers }, directory);
   } catch {
     return undefined;
   }

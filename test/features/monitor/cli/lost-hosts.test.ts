@@ -86,3 +86,14 @@ it('brings any number of pods back with two commands', () => {
     'kubectl delete pod db-1 db-2 --force',
   ]);
 });
+
+it('starts the units of --members without waiting, because a single node admits them together', () => {
+  const unit = { supervisor: 'systemd', name: 'omnikv', hasMembers: true } as const;
+  const actions = [joinAgain([{ address: 'db2:16664' }, { address: 'db3:16664' }])];
+  const commands = ['sudo systemctl enable --now --no-block omnikv'];
+  const heading = 'with an empty cluster directory, as a user who may use sudo:';
+  expect(renderSteps([{ text: 'Add them.', actions }], unit)).toEqual([
+    { text: `Add them. On db2, ${heading}`, commands },
+    { text: `On db3, ${heading}`, commands },
+  ]);
+});
