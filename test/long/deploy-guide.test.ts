@@ -1,6 +1,6 @@
 /**
- * The commands and flags of docs/operate/deploy.md, with directories on loopback as its hosts and
- * `omnikv run` as its unit. The archiver's host is then lost under load, and replaced. At last, the
+ * The commands and flags of docs/operate/deploy.md, with directories on loopback as its hosts,
+ * `omnikv run` as its unit, and invitations instead of its token. The archiver's host is then lost under load, and replaced. At last, the
  * application's gateway hangs.
  */
 
@@ -21,14 +21,11 @@ import { pace, until } from '../support/until.ts';
 const PAGE = readRoot('docs/operate/deploy.md');
 const PLACE = 's3://acme-backups/shop';
 
-/** The flags that the page gives each node's unit, apart from the backup's, on a host's own ports. */
+/** The page's flag for the HTTP port, with a host's own port. */
 async function unitFlags(): Promise<{ flags: readonly string[]; httpPort: number }> {
-  const [httpPort = 0, redisPort = 0] = await freePorts(2);
-  const line = /RUN_FLAGS=(--[^']+)'/.exec(PAGE)![1]!;
-  const flags = line
-    .replace(/\S+:16680/, `127.0.0.1:${httpPort}`)
-    .replace(/\S*6379/, String(redisPort));
-  return { flags: flags.split(' '), httpPort };
+  const [httpPort = 0] = await freePorts(1);
+  const line = /RUN_FLAGS=.* (--http \S+)/.exec(PAGE)![1]!;
+  return { flags: line.replace(/\S+:16680/, `127.0.0.1:${httpPort}`).split(' '), httpPort };
 }
 
 function newHost(): TempCluster {
@@ -47,7 +44,7 @@ async function setUpBucket(admin: TempCluster): Promise<readonly string[]> {
     admin.path('bucket.env'),
     `AWS_ENDPOINT_URL=${endpoint}\nAWS_REGION=us-east-1\nAWS_ACCESS_KEY_ID=${accessKey}\nAWS_SECRET_ACCESS_KEY=${secretKey}\n`,
   );
-  const flags = /(--backup s3:[^|]+)\|/.exec(PAGE)![1]!.split(' ');
+  const flags = /(--backup s3:[^']+)'/.exec(PAGE)![1]!.split(' ');
   return flags.map((word) => word.replace('/etc/omnikv', admin.directory));
 }
 

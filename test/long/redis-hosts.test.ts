@@ -17,7 +17,7 @@ const lacksRedisCli = spawnSync('redis-cli', ['--version']).error !== undefined;
 describe.skipIf(lacksHosts() || lacksRedisCli)('the deployment guide', { timeout: 600_000 }, () => {
   it('gives an application a URL for each of three hosts', async () => {
     const guide = readRoot('docs/operate/deploy.md') + readRoot('docs/redis/connecting.md');
-    const runFlags = [/RUN_FLAGS=([^']+)'/, /`(--redis \S+)` in its/].flatMap((pattern) =>
+    const runFlags = [/RUN_FLAGS=.* (--http \S+)/, /`(--redis \S+)` in its/].flatMap((pattern) =>
       pattern.exec(guide)![1]!.split(' '),
     );
     const hosts = await Hosts.create([...NAMES, 'app']);

@@ -20,7 +20,7 @@ deployment.explainFailures();
 
 it("the unit's main process is the node, with a heap of its slice's size", async () => {
   await machine.run(
-    `cd /opt\n${guideScript('docs/operate/deploy.md', 'Three hosts with systemd')}`,
+    `cd /opt\n${guideScript('docs/operate/deploy.md', 'Without the Debian package')}`,
   );
   await deployment.asOmnikv('omnikv init --nodes 1');
   await machine.run(`

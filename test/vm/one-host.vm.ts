@@ -50,10 +50,10 @@ deployment.explainFailures();
 describe('under systemd', () => {
   it("the guide's commands start a node that serves Redis clients with TLS", async () => {
     await machine.run(
-      `cd /opt\n${guideScript('docs/operate/deploy.md', 'Three hosts with systemd')}`,
+      `cd /opt\n${guideScript('docs/operate/deploy.md', 'Without the Debian package')}`,
     );
     await deployment.asOmnikv(`omnikv init --nodes 1 --listen '[::]:16664' --advertise db1`);
-    await machine.run(`sed -i '/^RUN_FLAGS=/s|$| --redis [::]:6379|' /etc/default/omnikv`);
+    await machine.run(`echo 'RUN_FLAGS=--http [::]:16680 --redis [::]:6379' >/etc/default/omnikv`);
     await machine.run('sudo systemctl enable --now omnikv');
     expect(await deployment.unitProperty('ActiveState')).toBe('active');
     await deployment.createRedisUser();

@@ -80,11 +80,11 @@ it('three hosts form a cluster with the release, the unit and the guide of 0.11.
 it("the guide's upgrade keeps the data, and the new version serves Redis clients", async () => {
   await deployment.asOmnikv(`omnikv backup monday.omnikv.gz ${LONG_TIMEOUT}`);
   await machine.run(`echo 'RUN_FLAGS=--http [::]:16680 --redis [::]:6379' >/etc/default/omnikv`);
-  const script = guideScript('docs/operate/upgrade.md', 'Upgrading the nodes');
-  // This check gives the other nodes 3 s to answer, which an emulated CPU cannot promise.
-  await machine.run(`cd /opt\n${script.replace(/.*restart --check && /, '')}`);
-  await machine.run(`${COPY_UNITS}\nsystemctl daemon-reload`);
-  for (const host of OTHER_HOSTS) await machine.run(`systemctl restart omnikv-${host}`);
+  const installation = guideScript('docs/operate/deploy.md', 'Without the Debian package');
+  const forUpgrade = installation.split('\n').slice(0, 2).join('\n');
+  await machine.run(`cd /opt\n${forUpgrade}\n${COPY_UNITS}\nsystemctl daemon-reload`);
+  // `restart --check` gives the other nodes 3 s to answer, which an emulated CPU cannot promise.
+  for (const unit of UNITS) await machine.run(`systemctl restart ${unit}`);
 
   await deployment.createRedisUser();
   redis = await deployment.connect();

@@ -6,11 +6,15 @@ import { emergencies, containerEmergencies } from './emergencies.js';
 import { failures } from './failures.js';
 import { fullStore } from './full-store.js';
 import { lifecycle } from './lifecycle.js';
+import { maintainerScripts } from './maintainer-scripts.js';
 import { production } from './production.js';
 import { sizes } from './sizes.js';
 import { systemd } from './systemd.js';
 import { templates } from './templates.js';
 import { manifests, updates, upgrade } from './updates.js';
+
+/** These need the packages and hosts with systemd, but neither Docker nor Kubernetes. */
+export const HOST_DRILLS = { 'maintainer-scripts': maintainerScripts, systemd, production };
 
 export const DRILLS = {
   templates,
@@ -26,6 +30,5 @@ export const DRILLS = {
   'compose-emergencies': containerEmergencies,
   'compose-disasters': containerDisasters,
   'full-store': fullStore,
-  systemd,
-  production,
+  ...HOST_DRILLS,
 };

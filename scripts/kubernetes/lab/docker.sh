@@ -2,6 +2,7 @@
 
 # Adds the machine `docker` with the base images. It has the previous release at /shared/previous.
 cmd_docker() {
+  start_resolver
   create_machine docker 9 docker <<END
 $NO_PULLS dockerd --dns $HUB --bip 10.80.0.1/24 --default-address-pool base=10.81.0.0/16,size=24 \\
   --exec-opt native.cgroupdriver=cgroupfs >>/var/log/dockerd.log 2>&1 &

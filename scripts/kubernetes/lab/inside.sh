@@ -14,7 +14,8 @@ serve() { # NAME COMMAND...
   echo $! >"$STATE/logs/$1.pid"
 }
 
-cmd_services() {
+start_resolver() {
+  [ ! -e "$STATE/Corefile.hub" ] || return 0
   printf '. {\n bind %s\n template ANY ANY {\n  rcode NXDOMAIN\n }\n}\n' "$HUB" >"$STATE/Corefile.hub"
   serve resolver coredns -conf "$STATE/Corefile.hub"
 }

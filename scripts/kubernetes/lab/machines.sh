@@ -79,24 +79,34 @@ cmd_on() {
     env -i HOME=/root TERM="$TERM" PATH=/usr/local/bin:/usr/sbin:/usr/bin "${@:2}"
 }
 
-# Adds the host dbNUMBER, from 1 to 5, with systemd as process 1 and Node.js in /usr/local/bin.
+declare -A HOSTS=([db1]=11 [db2]=12 [db3]=13 [db4]=14 [app1]=15 [admin]=16)
+
+# Adds a host with systemd as process 1. With --node, it has Node.js and npm in /usr/local/bin.
 cmd_host() {
-  local name=db${1:?name a number from 1 to 5} root other
-  [[ $1 == [1-5] ]] || fail 'the number must be from 1 to 5'
-  create_machine "$name" "1$1" systemd <<<'exec /usr/lib/systemd/systemd'
+  local name=${1:?name a host} root other
+  [ -n "${HOSTS[$name]:-}" ] || fail "the hosts are: ${!HOSTS[*]}"
+  create_machine "$name" "${HOSTS[$name]}" systemd <<<'exec /usr/lib/systemd/systemd'
   root=$STATE/machines/$name/root
-  for other in 1 2 3 4 5; do [ "$other" = "$1" ] || echo "$(address_of "1$other") db$other"; done >>"$root/etc/hosts"
-  mkdir -p "$root"/{opt/node,usr/local/bin,etc/systemd/system}
+  for other in "${!HOSTS[@]}"; do
+    [ "$other" = "$name" ] || echo "$(address_of "${HOSTS[$other]}") $other"
+  done >>"$root/etc/hosts"
+  [ "${2:-}" != --node ] || add_node "$root"
+  mkdir -p "$root/etc/systemd/system"
+  for other in {systemd-sysctl,systemd-remount-fs,console-getty}.service getty.target \
+    {apt-daily,apt-daily-upgrade,fstrim}.timer {sys-kernel-{config,debug,tracing},sys-fs-fuse-connections,dev-hugepages}.mount; do
+    ln -s /dev/null "$root/etc/systemd/system/$other"
+  done
+  cmd_power-on "$name"
+  retry 180 cmd_on "$name" systemctl is-active multi-user.target
+}
+
+add_node() { # ROOT
+  local root=${1:?}
+  mkdir -p "$root"/{opt/node,usr/local/bin}
   cp -a "$LAB_DIR"/node/{bin,lib} "$root/opt/node"
   printf 'prefix=/usr/local\noffline=true\nupdate-notifier=false\n' >"$root/opt/node/lib/node_modules/npm/npmrc"
   ln -s /opt/node/bin/{node,npm} "$root/usr/local/bin"
   # conda's Node.js looks for openssl.cnf below LAB_DIR, and exits if a unit's ProtectHome hides that path.
   # It accepts a missing file, so this copy gets a path of the same length that does not exist.
   LC_ALL=C sed -i "s|$LAB_DIR/node/ssl|/_${LAB_DIR:2}/node/ssl|g" "$root/opt/node/lib/libcrypto.so.3"
-  for other in {docker,containerd,systemd-sysctl,systemd-remount-fs,console-getty}.service docker.socket getty.target \
-    {apt-daily,apt-daily-upgrade,fstrim}.timer {sys-kernel-{config,debug,tracing},sys-fs-fuse-connections,dev-hugepages}.mount; do
-    ln -s /dev/null "$root/etc/systemd/system/$other"
-  done
-  cmd_power-on "$name"
-  retry 60 cmd_on "$name" systemctl is-active multi-user.target
 }
