@@ -10,11 +10,15 @@ import { statSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { linuxDirectoryGuard } from '../../src/core/base/platform/linux/directory-guard.ts';
-import { NamedDirectoryGuard } from '../../src/core/base/platform/portable/directory-guard.ts';
+import { importSource } from './import-source.js';
 
 const [, , directory = '', adapter = '', mode = ''] = process.argv;
-const guard = adapter === 'named' ? new NamedDirectoryGuard() : linuxDirectoryGuard;
+const guard =
+  adapter === 'named'
+    ? new (
+        await importSource('core/base/platform/portable/directory-guard.ts')
+      ).NamedDirectoryGuard()
+    : (await importSource('core/base/platform/linux/directory-guard.ts')).linuxDirectoryGuard;
 const { dev, ino } = statSync(directory, { bigint: true });
 const identity = `${dev}:${ino}`;
 const referee = `\0omnikv-referee-${identity}`;
