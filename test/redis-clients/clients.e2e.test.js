@@ -7,16 +7,12 @@ import { sweep } from '../support/sweep.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { Clients } from './clients.js';
 import { FLOWS } from './flows.js';
-import { runOnce, runThroughKills } from './run-flows.js';
+import { runInstalled, runOnce } from './run-flows.js';
 
 describe('with the redisUrl of a test cluster', () => {
   let cluster;
   beforeAll(async () => void (cluster = await startCluster({ redis: true })));
   afterAll(() => cluster.close());
-
-  it.for(FLOWS)('$name runs its usual flow', (flow, { skip }) =>
-    runOnce(flow, new Clients(cluster.redisUrl, cluster.dir), skip),
-  );
 
   it('FLUSHDB from ioredis with `db: 1` empties that database alone', async () => {
     const clients = new Clients(cluster.redisUrl);
@@ -33,14 +29,9 @@ describe('with the redisUrl of a test cluster', () => {
 
   const killCount = sweep({ part: 5, whole: 12 });
   it(
-    `all flows go on without an error while the leader is killed ${killCount} times`,
+    `each library runs its usual flow, and goes on without an error through ${killCount} kills of the leader`,
     { timeout: 600_000 },
-    () =>
-      runThroughKills(
-        FLOWS.filter(({ lacks }) => !lacks),
-        cluster,
-        killCount,
-      ),
+    ({ skip }) => runInstalled(FLOWS, cluster, killCount, skip),
   );
 });
 

@@ -3,6 +3,13 @@ import Redis from 'ioredis';
 import { createClient } from 'redis';
 import { expect } from 'vitest';
 
+/** The libraries' defaults of 5 or 10 s can pass on a busy machine while all flows start at once. */
+const connectTimeout = 60_000;
+export const PATIENT_NODE_REDIS = {
+  socket: { connectTimeout },
+  commandOptions: { timeout: 60_000 },
+};
+
 /** Opens the clients of a flow, closes them in the end, and collects their errors. */
 export class Clients {
   errors = [];
@@ -21,7 +28,7 @@ export class Clients {
   }
 
   ioredis(Class = Redis, options = {}) {
-    const client = new Class(this.url, options);
+    const client = new Class(this.url, { connectTimeout, ...options });
     client.on('error', (error) => this.errors.push(error));
     client.on('reconnecting', () => this.errors.push(new Error('ioredis lost its connection')));
     this.onClose(() => client.quit());
@@ -29,8 +36,7 @@ export class Clients {
   }
 
   async nodeRedis(options = {}) {
-    // The default of 5 s can pass on a busy machine while all flows start at once.
-    const client = createClient({ url: this.url, socket: { connectTimeout: 60_000 }, ...options });
+    const client = createClient({ url: this.url, ...PATIENT_NODE_REDIS, ...options });
     client.on('error', (error) => this.errors.push(error));
     this.onClose(() => client.close());
     return await client.connect();

@@ -19,6 +19,7 @@ import Redlock4 from 'redlock';
 import Redlock5 from 'redlock5';
 import { expect } from 'vitest';
 
+import { PATIENT_NODE_REDIS } from './clients.js';
 import { HAS_REDIS_CLI, LACKS_VENV, PYTHON, startRounds, VENV_PYTHON } from './programs.js';
 import { socketIo } from './socket-io.js';
 
@@ -110,7 +111,10 @@ async function connectRedis(clients) {
 }
 
 function keyv(clients) {
-  const cache = new Keyv({ store: new KeyvRedis(clients.url), namespace: 'cache' });
+  const cache = new Keyv({
+    store: new KeyvRedis({ url: clients.url, ...PATIENT_NODE_REDIS }),
+    namespace: 'cache',
+  });
   cache.on('error', (error) => clients.errors.push(error));
   clients.onClose(() => cache.disconnect());
   return async (key) => {

@@ -4,12 +4,11 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { execa } from 'execa';
 import { expect } from 'vitest';
 
+import { runCli } from '../support/cli.ts';
 import { until } from '../support/until.ts';
 import { Clients } from './clients.js';
-import { OMNIKV } from './programs.js';
 
 /** The kills follow the start of a round by these times in turn, so they hit different steps. */
 const KILL_DELAYS_MS = [40, 0, 170, 10, 90];
@@ -31,15 +30,26 @@ export async function runOnce({ open, lacks }, clients, skip) {
 /** A busy machine may hold an election at any time, so this polls until a node leads. */
 const findLeader = ({ dir }) =>
   until(async () => {
-    const { failed, stdout } = await execa({ reject: false })`${OMNIKV} leader --json --dir ${dir}`;
-    return !failed && JSON.parse(stdout).leader;
+    const { status, stdout } = await runCli(['leader', '--json', '--dir', dir], {
+      process: 'shared',
+    });
+    return status === 0 && JSON.parse(stdout).leader;
   }, 'a leader');
 
+/** Opens a flow whose errors begin with its name, because it runs among others. */
+async function openNamed({ name, open }, clients) {
+  const round = await open(clients);
+  return (key) =>
+    round(key).catch((cause) => {
+      throw name === undefined ? cause : new Error(`${name} failed in round ${key}`, { cause });
+    });
+}
+
+/** Runs one round of each flow with a steady leader, and then all flows at once through the kills. */
 export async function runThroughKills(flows, cluster, killCount) {
   const clients = new Clients(cluster.redisUrl, cluster.dir);
   try {
-    const rounds = await Promise.all(flows.map(({ open }) => open(clients)));
-    // After one round, the programs of all flows have started.
+    const rounds = await Promise.all(flows.map((flow) => openNamed(flow, clients)));
     await Promise.all(rounds.map((round) => round(newKey())));
     for (let kills = 0; kills < killCount; kills++) {
       // The flows keep this process busy, so the leader is found before they start.
@@ -62,4 +72,11 @@ export async function runThroughKills(flows, cluster, killCount) {
   expect(clients.errors).toEqual([]);
   await cluster.waitFor('synced');
   await cluster.verify();
+}
+
+/** Like `runThroughKills`. If a flow lacks its program, the others run, and the test is skipped. */
+export async function runInstalled(flows, cluster, killCount, skip) {
+  const installed = flows.filter(({ lacks }) => !lacks);
+  if (installed.length > 0) await runThroughKills(installed, cluster, killCount);
+  for (const { lacks } of flows) if (lacks) skip(`${lacks} is not installed`);
 }
