@@ -3,14 +3,16 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 
+import { commandLine } from '../../src/core/base/text.ts';
 import { RUN_JS, runCli } from '../support/cli.ts';
 import { codeBlocks } from '../support/console-examples.ts';
 import { PATIENT } from '../support/patient-timeout.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
 import { LACKS_VENV, OMNIKV, VENV_PYTHON } from './programs.js';
 
+const FAILOVERS = 3;
 const PYTEST = [VENV_PYTHON, '-B', '-m', 'pytest', '-p', 'no:cacheprovider'];
 const suite = (name) => join(import.meta.dirname, 'dev', name);
 
@@ -21,36 +23,29 @@ beforeAll(() => {
 });
 afterAll(() => project.dispose());
 
-function dev(flags, command, failovers = 0) {
+function dev(flags, command) {
   const PATH = [project.path('bin'), dirname(process.execPath), process.env.PATH].join(delimiter);
-  const environment = { PATH, FAILOVERS: String(failovers) };
+  const environment = { PATH, FAILOVERS: String(FAILOVERS) };
   return runCli(['dev', ...PATIENT, ...flags, '--', ...command], {
     cwd: project.directory,
     environment,
   });
 }
 
-describe.each([
-  ['BullMQ', [process.execPath, '--test', suite('bullmq-suite.js')], 'pass 1', false],
-  ['pytest', [...PYTEST, suite('test_orders.py')], '2 passed', LACKS_VENV],
-])('a suite with %s', (_, command, summary, lacks) => {
-  it.skipIf(lacks)('passes', async () => {
-    const { status, stdout, stderr } = await dev([], command);
+it.skipIf(LACKS_VENV)(
+  'suites with BullMQ and pytest pass while leaders are killed, and the faults and the seed are reported',
+  async () => {
+    const bullmq = commandLine([process.execPath, '--test', suite('bullmq-suite.js')]);
+    const pytest = commandLine([...PYTEST, suite('test_orders.py')]);
+    // Both suites meet the same faults. The second one flushes its database.
+    const both = `${bullmq} & REDIS_URL=$REDIS_URL/1 ${pytest}; status=$?; wait $! && exit $status`;
+    const { status, stdout, stderr } = await dev(['--chaos', '--seed', '42'], ['sh', '-c', both]);
     expect(status, stdout + stderr).toBe(0);
-    expect(stdout).toContain(summary);
-  });
-
-  it.skipIf(lacks)(
-    'passes while leaders are killed, and the faults and the seed are reported',
-    async () => {
-      const { status, stdout, stderr } = await dev(['--chaos', '--seed', '42'], command, 3);
-      expect(status, stdout + stderr).toBe(0);
-      expect(stdout).toContain(summary);
-      expect(Number(/\((\d+) crash/.exec(stderr)[1])).toBeGreaterThanOrEqual(3);
-      expect(stderr).toMatch(/crash node \d, the leader,[^]*--seed 0x0+2a repeats.*\n$/);
-    },
-  );
-});
+    for (const summary of ['pass 1', '2 passed']) expect(stdout).toContain(summary);
+    expect(Number(/\((\d+) crash/.exec(stderr)[1])).toBeGreaterThanOrEqual(FAILOVERS);
+    expect(stderr).toMatch(/crash node \d, the leader,[^]*--seed 0x0+2a repeats.*\n$/);
+  },
+);
 
 it.skipIf(LACKS_VENV)(
   "the manual's test kills the leader, and passes only with a majority left",
