@@ -4,7 +4,7 @@ import { once } from 'node:events';
 
 import { Queue, Worker } from 'bullmq';
 import Redis from 'ioredis';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import { TempCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
@@ -12,15 +12,18 @@ import { until } from '../support/until.ts';
 const CONCURRENCY = 50;
 const WAVE_COUNT = 8;
 
-it(`logs at most 9 effects for each BullMQ job, with ${CONCURRENCY} jobs at a time`, async () => {
-  const cluster = new TempCluster();
-  onTestFinished(() => cluster.dispose());
+const cluster = new TempCluster();
+const path = cluster.path('run', 'redis.sock');
+beforeAll(async () => {
   await cluster.ok('init', '--redis', '--nodes', '1');
   await cluster.ok('start');
-  const path = cluster.path('run', 'redis.sock');
+});
+afterAll(() => cluster.dispose());
+
+it(`logs at most 9 effects for each BullMQ job, with ${CONCURRENCY} jobs at a time`, async () => {
   const connection = new Redis({ path, maxRetriesPerRequest: null });
   const queue = new Queue('jobs', { connection });
-  const worker = new Worker('jobs', undefined, { connection });
+  const worker = new Worker('jobs', undefined, { connection, lockDuration: 600_000 });
   onTestFinished(async () => {
     await Promise.all([worker.close(), queue.close()]);
     connection.disconnect();
@@ -50,11 +53,6 @@ it(`logs at most 9 effects for each BullMQ job, with ${CONCURRENCY} jobs at a ti
 });
 
 it('completes a lone BullMQ job in three log entries: add and wake, fetch, and finish', async () => {
-  const cluster = new TempCluster();
-  onTestFinished(() => cluster.dispose());
-  await cluster.ok('init', '--redis', '--nodes', '1');
-  await cluster.ok('start');
-  const path = cluster.path('run', 'redis.sock');
   const connection = new Redis({ path, maxRetriesPerRequest: null });
   const queue = new Queue('jobs', { connection });
   // No timer of the worker may add an entry.
