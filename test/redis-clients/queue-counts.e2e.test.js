@@ -7,14 +7,15 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import Bull from 'bull';
 import { FlowProducer, Queue, Worker } from 'bullmq';
-import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { startCluster } from '../../dist/esm/testing.js';
+import { runCli } from '../support/cli.ts';
+import { PATIENT } from '../support/patient-timeout.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
 import { until } from '../support/until.ts';
 import { Clients } from './clients.js';
-import { LACKS_VENV, OMNIKV, startRounds, startService, VENV_PYTHON } from './programs.js';
+import { LACKS_VENV, startRounds, startService, VENV_PYTHON } from './programs.js';
 
 const HOUR_MS = 3_600_000;
 const BULL_QUEUES = [
@@ -34,6 +35,13 @@ let cluster;
 beforeAll(async () => void (cluster = await startCluster({ nodes: 1, redis: true })));
 afterAll(() => cluster.close());
 
+async function queues(word) {
+  const words = ['queues', word, '--dir', cluster.dir, ...PATIENT];
+  const { status, stdout, stderr } = await runCli(words, { process: 'shared' });
+  expect(status, stderr).toBe(0);
+  return stdout;
+}
+
 /** `open` returns a function that fills the queues, and returns the expected figures by the name of each row. */
 async function compare(kind, open) {
   const clients = new Clients(cluster.redisUrl, cluster.dir);
@@ -43,8 +51,7 @@ async function compare(kind, open) {
   for (const step of ['work', 'produce']) {
     await redis.flushall();
     const expected = await fill(step);
-    const [node, ...script] = OMNIKV;
-    const { stdout } = await execa`${node} ${script} queues --json --dir ${cluster.dir}`;
+    const stdout = await queues('--json');
     const rows = Object.fromEntries(JSON.parse(stdout).queues.map((row) => [row.name, row]));
     expect(Object.keys(rows).sort(), step).toEqual(Object.keys(expected).sort());
     for (const [name, counts] of Object.entries(expected))
@@ -163,9 +170,9 @@ it('the jobs of workers that are gone show as stalled, under the name of their q
   await old.add({}).then(() => old.getNextJob());
   await Promise.all([queue.close(), worker.close(true), old.close(true)]);
   await until(async () => (await redis.keys('*:mail:*:lock')).length === 0, 'expired locks');
-  const [node, ...script] = OMNIKV;
-  const { stdout } = await execa`${node} ${script} queues mail --dir ${cluster.dir}`;
-  expect(stdout).toMatch(/^bull:mail .* 1 \(1 stalled\).*\nold:mail .* 1 \(1 stalled\)/m);
+  expect(await queues('mail')).toMatch(
+    /^bull:mail .* 1 \(1 stalled\).*\nold:mail .* 1 \(1 stalled\)/m,
+  );
 });
 
 it.for([
