@@ -81,7 +81,7 @@ async function move(...flags) {
     await application.close();
     await Promise.all([redis.dispose(), cluster.dispose()]);
   });
-  await Promise.all([redis.start(), cluster.startWithSteadyLeader(3, '--redis')]);
+  await Promise.all([redis.start(), cluster.startWithSteadyLeader(1, '--redis')]);
   const wordsOf = (line) => line.replace('redis://old-host:6379', redis.url).split(' ');
   const [dryRun, copy, compare] = LINES.map(wordsOf);
 
