@@ -7,9 +7,11 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 
 import * as current from '../../src/index.ts';
 import { silentLogger as logger } from '../../src/core/base/platform/node/file-logger.ts';
+import { HIGHEST_LEVEL } from '../../src/core/store/kv/model/format-constants.ts';
 import type { AnyMachine } from '../../src/features/machine/state/machine.ts';
+import { all, closeAll, testNodes, withCode } from '../features/machine/embedded/nodes.ts';
 import { bankWith } from '../features/machine/replica/verification-scenarios.ts';
-import { releasedBuild, SUPPORTED_COMMIT } from '../support/released-build.ts';
+import { releasedBuild, SUPPORTED_COMMIT, SUPPORTED_LEVEL } from '../support/released-build.ts';
 import { until } from '../support/until.ts';
 
 type Library = typeof current;
@@ -80,4 +82,39 @@ it('no check stops a correct machine in any mix of releases, and other code stop
   await start(3, current);
   for (const node of nodes.values())
     expect(await node.read((state) => state)).toMatchObject({ balance });
+});
+
+it('three nodes upgrade one by one and roll back, and hand-overs and backups work meanwhile', async () => {
+  const { path, start, startThree } = testNodes();
+  const nodes = await startThree('a', { run: released.replicate });
+  const items: string[] = [];
+  for (const isUpgrade of [true, false]) {
+    for (const at of [0, 1, 2]) {
+      await nodes[at]!.close();
+      items.push(`while ${at} is down`);
+      await nodes[(at + 1) % 3]!.submit(items.at(-1)!);
+      nodes[at] = await start('a', at + 1, { run: (isUpgrade ? current : released).replicate });
+      for (const node of nodes) expect(await node.read(all)).toEqual(items);
+      if (!isUpgrade || at > 0) continue;
+      await nodes[0].handOver(2);
+      const { members } = await nodes[0].status({ deadlineMs: 60_000 });
+      expect(members.map(({ appliedIdx = 0 }) => appliedIdx > 0)).toEqual([true, true, true]);
+      await nodes[0].backup(path('backup'));
+    }
+  }
+  await closeAll(nodes);
+
+  for (const [source, count] of [
+    ['backup', 1],
+    ['a/3', items.length],
+  ] as const) {
+    const node = await start(`from-${count}`, 1, { ids: [1], restoreFrom: path(source) });
+    expect(await node.read(all)).toEqual(items.slice(0, count));
+    await node.close();
+  }
+  // A restored cluster is new, so it starts at the highest level.
+  const earlier = start('from-1', 1, { ids: [1], run: released.replicate });
+  if (HIGHEST_LEVEL > SUPPORTED_LEVEL)
+    await expect(earlier).rejects.toMatchObject(withCode('OMNIKV_UNSUPPORTED_FORMAT'));
+  else expect(await (await earlier).read(all)).toEqual(items.slice(0, 1));
 });
