@@ -9,6 +9,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../../bench/ports.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
 import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
+import { discard } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
@@ -30,8 +31,8 @@ it('a worker gets no new error, and an archiver with an empty archive does not e
   const other = new TempCluster();
   const archivers: ArchiverProcess[] = [];
   onTestFinished(async () => {
-    await Promise.all([app.run(['stop']), ...archivers.map((archiver) => archiver.stop())]);
-    await Promise.all([db, app, backup, other].map((host) => host.dispose()));
+    await Promise.all(archivers.map((archiver) => archiver.stop()));
+    await discard(app, db, backup, other);
   });
   const [nodePort, redisPort] = await freePorts(2);
   const node = ['--nodes', '1', '--listen', `${HOST}:${nodePort}`];

@@ -18,6 +18,7 @@ import { ArchiverProcess } from '../../support/archiver-process.ts';
 import type { CliResult } from '../../support/cli.ts';
 import { holdAt } from '../../support/held-command.ts';
 import { filledIn, printedIn } from '../../support/printed-command.ts';
+import { discard } from '../../support/kept-backup.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import {
   keepFlushesFor,
@@ -101,7 +102,7 @@ afterEach(async () => {
 afterAll(async () => {
   for (const redis of [one, two]) redis.disconnect();
   await archiver?.stop();
-  await cluster.dispose();
+  await discard(cluster);
 });
 
 describe('without an archive, the advice restores only the selection', () => {
