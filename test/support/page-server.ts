@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import { keyOf, RUN_PATH, TOKEN_PATH } from '../../src/lab/dashboard/guard.ts';
 import type { KeyPage } from '../../src/lab/dashboard/key-listing.ts';
@@ -19,6 +20,7 @@ const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '/page.css': ['page.css', 'text/css; charset=utf-8'],
   '/icon.svg': ['icon.svg', 'image/svg+xml'],
 };
+const HOLD_MS = 1_000;
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -38,6 +40,8 @@ export class PageServer {
   keyQuery: unknown;
   /** The commands that the page requested. */
   readonly done: string[] = [];
+  #nextDeed = Promise.withResolvers<void>();
+  #sentDeeds: readonly ActionRecord[] = [];
   readonly #server = createServer((request, response) => void this.#answer(request, response));
 
   async listen(port = 0): Promise<string> {
@@ -85,6 +89,12 @@ export class PageServer {
     response.end(JSON.stringify(await this.#call(url, request)));
   }
 
+  /** Holds a poll as the real server does. Otherwise the page would redraw twenty times a second. */
+  async #holdPoll(): Promise<void> {
+    if (this.deeds === this.#sentDeeds)
+      await Promise.race([this.#nextDeed.promise, sleep(HOLD_MS)]);
+  }
+
   async #call(url: URL, request: IncomingMessage): Promise<unknown> {
     let body = '';
     for await (const chunk of request) body += String(chunk);
@@ -93,6 +103,8 @@ export class PageServer {
         const isSameRun = url.searchParams.get('run') === 'one';
         const after = isSameRun ? Number(url.searchParams.get('after')) : 0;
         const updates = this.updates.filter(({ seq }) => seq > after);
+        if (isSameRun && updates.length === 0) await this.#holdPoll();
+        this.#sentDeeds = this.deeds;
         return {
           run: 'one',
           directory: '~/islands',
@@ -107,6 +119,8 @@ export class PageServer {
         this.done.push(words.join(' '));
         const action = actionOf(this.deeds.length + 1, words);
         this.deeds = [...this.deeds, action];
+        this.#nextDeed.resolve();
+        this.#nextDeed = Promise.withResolvers();
         return action;
       }
       case '/api/keys':
