@@ -16,8 +16,8 @@ if (Number.parseInt(node, 10) < OLDEST_NODE && bun === undefined && deno === und
   process.exit(69);
 }
 
-const { existsSync, readFileSync } = require('node:fs');
-const { wrap } = require('node:module');
+const { existsSync, readFileSync, statSync } = require('node:fs');
+const { enableCompileCache, wrap } = require('node:module');
 const { dirname, join } = require('node:path');
 const { Script } = require('node:vm');
 
@@ -39,9 +39,17 @@ function loadShortPath() {
   return loaded.exports;
 }
 
+/** Follows the rule of `compileCacheDirectory` in src/core/base/platform/programs/own-programs.ts. */
+function useCompileCache() {
+  const directory = join(ROOT, 'dist/cache');
+  if (existsSync(directory) && statSync(directory).uid === (process.geteuid && process.geteuid()))
+    enableCompileCache(directory);
+}
+
 async function run(given) {
   const isShort = SHORT_VERBS.includes(given[0]);
   const argv = isShort ? await loadShortPath().runShortPath(given) : given;
+  useCompileCache();
   const { main } = require('../dist/cjs/cli/main.cjs');
   await main(argv, ROOT);
 }

@@ -34,5 +34,7 @@ const [moduleIds] = await Promise.all([
   writePlayground(),
 ]);
 writeLicences(moduleIds);
+// npm packs no empty directory. This file also tells backup programs to skip the bytecode.
+writeOutput('dist/cache/CACHEDIR.TAG', 'Signature: 8a477f597d28d172789f06886806bc55\n');
 // The manifest comes last, so its presence tells the tests that the build is complete.
 await writeManifest();

@@ -20,6 +20,9 @@ export async function runAsUser(
   return (await execa(file, args, { cwd, env, extendEnv: false })).stdout;
 }
 
+/** Other tests add and rename files in the compile cache while a test copies dist/. */
+export const isNoBytecode = (path: string): boolean => !path.includes('/dist/cache/v');
+
 /**
  * Packs a copy that cannot build, because a rebuild would remove dist/ under the other tests. The
  * copy omits the folders that `files` does not name, which have hundreds of megabytes.
@@ -34,7 +37,7 @@ export async function packCopy(copy: string): Promise<string> {
     { cwd: ROOT },
   );
   for (const path of [...atRoot, ...listed])
-    cpSync(join(ROOT, path), join(copy, path), { recursive: true });
+    cpSync(join(ROOT, path), join(copy, path), { recursive: true, filter: isNoBytecode });
   // A checkout in which Compose has run holds this secret, which the tarball must omit.
   writeFileSync(join(copy, 'deploy/.env'), 'OMNIKV_TOKEN=secret\n');
   return join(copy, await runAsUser('npm', ['pack', '--silent'], copy));

@@ -130,7 +130,7 @@ describe('start', () => {
       ]),
     );
     const needed =
-      /^(PATH|HOME|LANG|TZ|TMPDIR|XDG_RUNTIME_DIR|LD_LIBRARY_PATH|MALLOC_\w+|NODE_OPTIONS|OMNIKV_\w+)=/;
+      /^(PATH|HOME|LANG|TZ|TMPDIR|XDG_RUNTIME_DIR|LD_LIBRARY_PATH|MALLOC_\w+|NODE_OPTIONS|NODE_COMPILE_CACHE|OMNIKV_\w+)=/;
     expect(environment.filter((word) => !needed.test(word))).toEqual([]);
   });
 

@@ -18,6 +18,7 @@ import { freePorts } from '../../../bench/ports.ts';
 import { attempt } from '../../../src/core/base/errors.ts';
 import { packagePath } from '../../../src/core/base/package-path.ts';
 import { RunProcess } from '../../support/run-process.ts';
+import { isNoBytecode } from '../../support/installed-omnikv.ts';
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
@@ -29,7 +30,7 @@ it('finds both again for its gateway and for a join, and keeps serving if it can
   };
   mkdirSync(cluster.path('old'));
   for (const name of ['bin', 'dist', 'templates', 'package.json', 'oclif.manifest.json'])
-    cpSync(packagePath(name), cluster.path('old', name), { recursive: true });
+    cpSync(packagePath(name), cluster.path('old', name), { recursive: true, filter: isNoBytecode });
   copyFileSync(process.execPath, cluster.path('old', 'node'));
   // A Node.js from conda-forge loads its libraries from ../lib.
   symlinkSync(join(process.execPath, '../../lib'), cluster.path('lib'));

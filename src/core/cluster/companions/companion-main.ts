@@ -1,6 +1,7 @@
 /** The child's side of `companion-process.ts`: its settings, its signals, its log and its exit. */
 
 import { once } from 'node:events';
+import { flushCompileCache } from 'node:module';
 
 import { adviceOf, EXIT, OmnikvError, reasonOf } from '../../base/errors.ts';
 import {
@@ -62,6 +63,8 @@ export function runCompanion<Settings>(
       },
       onReady(record) {
         isDetached = !settings.isForeground;
+        // Node.js would save new bytecode at the exit, which a killed process never reaches.
+        flushCompileCache();
         void report({ record });
       },
     });

@@ -13,6 +13,7 @@ import { dirname, relative } from 'node:path';
 import { encodeRunDirectoryFile, type SpawnRecord } from '../../config/run-file.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import {
+  compileCacheDirectory,
   findProgram,
   packageVariables,
   type OwnProgram,
@@ -45,6 +46,7 @@ const INHERITED = new Set([
   'TMPDIR',
   'XDG_RUNTIME_DIR',
   'LD_LIBRARY_PATH',
+  'NODE_DISABLE_COMPILE_CACHE',
 ]);
 
 export interface SpawnNodeOptions {
@@ -135,6 +137,7 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
     ...packageVariables(),
     // Options for the nodes, such as a larger heap, have their own variable.
     NODE_OPTIONS: process.env.OMNIKV_NODE_OPTIONS,
+    NODE_COMPILE_CACHE: compileCacheDirectory(),
     // The child closes these descriptors (S10).
     OMNIKV_INHERITED_FILES: machine.inheritableFiles().join() || undefined,
     // Node.js passes this variable to every child unless the child's environment lists it.

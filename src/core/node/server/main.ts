@@ -5,6 +5,8 @@
  * parent's channel closing, or an error, which stops the process immediately (D17).
  */
 
+import { flushCompileCache } from 'node:module';
+
 import { advice, SHELL, startNodes } from '../../base/advice/index.ts';
 import { parseSeeds, readClusterConfig } from '../../config/cluster-config.ts';
 import { ClusterLayout } from '../../config/cluster-layout.ts';
@@ -203,6 +205,8 @@ async function run(features: readonly NodeFeature[]): Promise<void> {
   stopInGoodOrder(node, logger);
   process.on('SIGHUP', () => node.reload());
   process.on('SIGCONT', () => node.continued());
+  // Node.js would save new bytecode at the exit, which a killed node never reaches.
+  flushCompileCache();
   if (!(await node.start())) return;
   // The node already serves. The announcement also says that its gateway listens.
   await gateway?.firstStart;

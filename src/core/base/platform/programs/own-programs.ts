@@ -3,7 +3,7 @@
  * an upgrade or a deployment may remove the ones that it was started from.
  */
 
-import { readlinkSync, realpathSync } from 'node:fs';
+import { readlinkSync, realpathSync, statSync } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 
@@ -37,6 +37,18 @@ function packageLink(): string {
 /** The environment with which a child process can find the package for its own children. */
 export function packageVariables(): Readonly<Record<string, string>> {
   return packageLink() === packagePath('.') ? {} : { OMNIKV_INTERNAL_PACKAGE: packageLink() };
+}
+
+/**
+ * The directory in which a child process keeps V8's bytecode, which saves it much of its start-up.
+ * The bytecode is stored in the package, so an upgrade removes it, and only a user who can change the
+ * code can change it. Other users get no cache, because their files would block the owner's upgrade.
+ * An installation without this directory is never written to.
+ */
+export function compileCacheDirectory(): string | undefined {
+  const directory = packagePath('dist/cache');
+  const owner = attempt(() => statSync(directory).uid);
+  return owner !== undefined && owner === process.geteuid?.() ? directory : undefined;
 }
 
 /**
