@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { defaultExclude, defineConfig } from 'vitest/config';
 
 import { IS_LINUX } from './scripts/support/processes.js';
-import { bugBankPlugin } from './test/bugbank/mutant-plugin.ts';
 import { bindImports } from './test/support/bind-imports.ts';
 import { SlowestFirst } from './test/support/slowest-first.ts';
 import { IS_WHOLE_SWEEP } from './test/support/sweep.ts';
@@ -50,7 +49,7 @@ const LONG = 'test/long/**';
 const named = (kind: string): string[] => [`test/**/*.${kind}.test.{ts,js}`];
 
 export default defineConfig({
-  plugins: [bugBankPlugin(import.meta.dirname), bindImports],
+  plugins: [bindImports],
   // For the dashboard's page; tsconfig.page.json tells the compiler the same.
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   test: {
@@ -64,6 +63,8 @@ export default defineConfig({
     isolate: false,
     // Projects and later runs reuse compiled modules, which are stored in node_modules.
     fsModuleCache: true,
+    // Node itself loads the bug bank's mutants.
+    server: { deps: { external: [/\/test\/bugbank\/loader\.ts$/] } },
     sequence: { sequencer: SlowestFirst },
     setupFiles: ['test/support/compare-bytes.ts'],
     coverage: {

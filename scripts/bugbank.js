@@ -15,7 +15,7 @@ import { join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execaNode } from 'execa';
 import { build } from 'rolldown';
-import { applyEdits } from '../test/bugbank/mutant-plugin.ts';
+import { applyEdits } from '../test/bugbank/apply-edits.ts';
 import { MUTANTS } from '../test/bugbank/mutants.ts';
 import { isWorthRecording, SEEDS } from '../test/bugbank/seeds.ts';
 import { readOptions } from './support/options.js';

@@ -6,7 +6,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { loaderOf } from './loader.ts';
-import { MUTANTS } from './mutants.ts';
+import type * as Bank from './mutants.ts';
+
+// The `kill` functions must share their modules with the mutants, so they use the same loader.
+const { MUTANTS } = await loaderOf('')<typeof Bank>('test/bugbank/mutants.ts');
 
 /** These errors mean that the mutated code does not even run, which proves nothing. */
 const BROKEN = /^(?:TypeError|ReferenceError|SyntaxError)$/;

@@ -1,11 +1,11 @@
-/** Every mutant still fits the source. bank.test.ts, which is slower, checks that each one is caught. */
+/** Every mutant still fits the source. bank.slow.test.ts checks that each one is caught. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { ROOT } from '../style/sources.ts';
-import { applyEdits } from './mutant-plugin.ts';
+import { applyEdits } from './apply-edits.ts';
 import { MUTANTS, NOT_APPLICABLE } from './mutants.ts';
 import { isWorthRecording, SEEDS } from './seeds.ts';
 

@@ -1,7 +1,7 @@
 /**
  * An entry of the bug bank is one real incident, expressed as a small wrong change to our source.
  *
- * The product has no switch for it: `mutant-plugin.ts` applies the change when a module is loaded
+ * The product has no switch for it: `loader.ts` applies the change when a module is loaded
  * under `?mutant=ID`. A change must match exactly one place, so that it cannot silently miss.
  */
 

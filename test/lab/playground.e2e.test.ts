@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { findChromium, openBrowser, withoutBrowser } from '../../bench/browser.ts';
 import { SCENES } from '../../src/lab/playground/model/scenes.ts';
-import { applyEdits } from '../bugbank/mutant-plugin.ts';
+import { applyEdits } from '../bugbank/apply-edits.ts';
 import { MUTANTS } from '../bugbank/mutants.ts';
 import { cliEnvironment } from '../support/cli.ts';
 import { installInProject, packCopy, runAsUser } from '../support/installed-omnikv.ts';

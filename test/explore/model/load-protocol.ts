@@ -11,7 +11,7 @@ import { rolldown, type Plugin } from 'rolldown';
 
 import type { OmniPaxos } from '../../../src/core/log/omnipaxos/omnipaxos.ts';
 import type { requestDecided } from '../../../src/core/log/omnipaxos/roles/decided-transfer.ts';
-import { applyEdits } from '../../bugbank/mutant-plugin.ts';
+import { applyEdits } from '../../bugbank/apply-edits.ts';
 import type { Edit } from '../../bugbank/mutant.ts';
 
 export const ROOT = resolve(import.meta.dirname, '../../..');
