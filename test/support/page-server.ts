@@ -40,7 +40,7 @@ export class PageServer {
   keyQuery: unknown;
   /** The commands that the page requested. */
   readonly done: string[] = [];
-  #nextDeed = Promise.withResolvers<void>();
+  #nextDeed = Promise.withResolvers<undefined>();
   #sentDeeds: readonly ActionRecord[] = [];
   readonly #server = createServer((request, response) => void this.#answer(request, response));
 
@@ -119,7 +119,7 @@ export class PageServer {
         this.done.push(words.join(' '));
         const action = actionOf(this.deeds.length + 1, words);
         this.deeds = [...this.deeds, action];
-        this.#nextDeed.resolve();
+        this.#nextDeed.resolve(undefined);
         this.#nextDeed = Promise.withResolvers();
         return action;
       }
