@@ -92,6 +92,17 @@ describe('a plain command', () => {
     expect([...(await nonces())].filter((nonce) => !before.has(nonce))).toHaveLength(1);
   });
 
+  it.each(['007', 'five'])('stores %s the same both ways', async (value) => {
+    const stored = [];
+    for (const way of [[], BY_OCLIF]) {
+      await cluster.ok('put', 'a', '0');
+      expect((await seen(['put', ...way, 'a', value])).status).toBe(0);
+      const { stdout } = await seen(['get', 'a']);
+      stored.push(stdout);
+    }
+    expect(stored).toEqual([`${value}\n`, `${value}\n`]);
+  });
+
   it('prints text and bytes the same both ways', async () => {
     await cluster.ok('put', 'text', 'hello\u0007', '--text');
     await cluster.runAsTyped(['put', 'bytes', '-'], { input: Uint8Array.from([0, 255, 7]) });
@@ -111,8 +122,6 @@ describe('a command that the short path does not handle', () => {
     ['get', 'x'.repeat(1_025)],
     ['put', 'a'],
     ['put', 'a', '-5'],
-    ['put', 'a', '007'],
-    ['put', 'a', 'five'],
     ['put', 'a', '18446744073709551616'],
     ['put', 'a', '1', '2'],
     ['put', 'a', '--', '-5'],
