@@ -25,6 +25,7 @@ const USERS_OF_REDIS_CLIENTS = [
   'latency',
   'redis',
   'redis-demo',
+  'steady',
   'sweep',
   'table',
 ];

@@ -14,7 +14,7 @@ import { compare, type Rounds } from '../harness/comparison.ts';
 import { median } from '../harness/figures.ts';
 import { reportRows, rowOf, type Row } from '../harness/rows.ts';
 import { runScript, withDirectory, withStarted } from '../harness/script.ts';
-import { REDIS_SETUPS, startOmnikv, startRedisServers, type Endpoint } from '../redis/servers.ts';
+import { passFirstSnapshot, REDIS_SETUPS, startOmnikv, startRedisServers, type Endpoint } from '../redis/servers.ts';
 
 type Start = (directory: string) => Promise<Endpoint & { stop(): Promise<void> }>;
 
@@ -61,6 +61,7 @@ function measure(
 ): Promise<Row[]> {
   return withStarted(startRedis, (redis) =>
     withStarted(startOwn, async (own) => {
+      await passFirstSnapshot(own);
       const rows: Row[] = [];
       for (const command of COMMANDS) {
         const side = (server: Endpoint) => () => medianMs(server, command, rounds.durationMs);

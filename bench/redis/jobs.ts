@@ -139,6 +139,13 @@ export class Jobs {
     };
   }
 
+  /** Like `paced`, and also measures the CPU time of the servers. */
+  async pacedOn(servers: Servers, jobsPerSecond: number, durationMs: number): Promise<PacedFigures> {
+    const cpuBeforeMs = cpuMsOf(servers.osPids);
+    const latencies = await this.paced(jobsPerSecond, durationMs);
+    return { ...latencies, cpuMs: (cpuMsOf(servers.osPids) - cpuBeforeMs) / latencies.jobCount };
+  }
+
   /** Each job follows a pause, in which the worker's requests after the previous job can finish. */
   async fastestAddMs(jobCount: number, pauseMs: number): Promise<number> {
     const timesMs: number[] = [];
@@ -196,14 +203,12 @@ export function jobRate(
   return withJobs(connectToRedis(endpoint), (jobs) => jobs.rate(producerCount, durationMs));
 }
 
-export async function pacedJobs(
+export function pacedJobs(
   servers: Servers,
   jobsPerSecond: number,
   durationMs: number,
 ): Promise<PacedFigures> {
-  const cpuBeforeMs = cpuMsOf(servers.osPids);
-  const latencies = await withJobs(connectToRedis(servers), (jobs) =>
-    jobs.paced(jobsPerSecond, durationMs),
+  return withJobs(connectToRedis(servers), (jobs) =>
+    jobs.pacedOn(servers, jobsPerSecond, durationMs),
   );
-  return { ...latencies, cpuMs: (cpuMsOf(servers.osPids) - cpuBeforeMs) / latencies.jobCount };
 }

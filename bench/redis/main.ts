@@ -27,7 +27,7 @@ import { compareJobMemory } from './job-memory.ts';
 import { pacedJobs, type PacedFigures } from './jobs.ts';
 import { LOAD_ROWS } from './loads.ts';
 import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.ts';
-import { peerNamed, startOmnikv, type Servers } from './servers.ts';
+import { passFirstSnapshot, peerNamed, startOmnikv, type Servers } from './servers.ts';
 
 /** The first row meets new processes, and V8 needs about ten seconds to compile their hot code. */
 const COLD_START_ROUNDS = 3;
@@ -141,6 +141,7 @@ await runScript('redis', async () => {
     });
     await withStarted(startOmnikv, (own, directory) =>
       withStarted(peer.start, async (other) => {
+        for (const servers of [own, other]) await passFirstSnapshot(servers);
         const delayMs = given.count('delay');
         if (delayMs > 0) await runOmnikv(directory, 'link', 'all', '--delay', `${delayMs}ms`);
         for (const row of rows) {

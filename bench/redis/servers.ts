@@ -3,11 +3,14 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { builtCommit, commitOf } from '../../scripts/support/built-commit.ts';
+import { SNAPSHOT_POINT_BYTES } from '../../src/core/base/limits.ts';
 import { commandOf, runOmnikv } from '../omnikv/omnikv-system.ts';
 import { startRedis, type RunningRedis } from '../peers/redis-system.ts';
 import { freePorts } from '../ports.ts';
 import { untilReady } from '../processes.ts';
 import { withRedis } from './ioredis.ts';
+
+const FILLER_BYTES = 32 * 1_024;
 
 export interface Endpoint {
   readonly path: string;
@@ -17,6 +20,7 @@ export interface Endpoint {
 
 export interface Servers extends Endpoint {
   readonly osPids: readonly number[];
+  moveLeader?(): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -41,6 +45,7 @@ export async function startOmnikv(
   return {
     path: join(directory, 'run/redis.sock'),
     osPids: [...nodes, redis].map(({ osPid }) => osPid),
+    moveLeader: async () => void (await command(directory, 'leader', 'move')),
     stop: async () => void (await command(directory, 'stop')),
   };
 }
@@ -88,6 +93,19 @@ export async function startRedisServers(
     await stop();
     throw error;
   }
+}
+
+/**
+ * Writes enough for a node's first snapshot, and leaves no data behind. That snapshot makes V8
+ * compile much of the request path again, which belongs to a warm-up.
+ */
+export function passFirstSnapshot({ path }: Endpoint): Promise<void> {
+  const value = 'v'.repeat(FILLER_BYTES);
+  return withRedis({ path }, async (client) => {
+    for (let sizeBytes = 0; sizeBytes < 2 * SNAPSHOT_POINT_BYTES; sizeBytes += FILLER_BYTES)
+      await client.set('filler', value);
+    await client.call('DEL', 'filler');
+  });
 }
 
 /** `name` is `redis`, `replicated`, or a commit of omnikv. */
