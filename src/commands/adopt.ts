@@ -49,7 +49,7 @@ export default class Adopt extends ClusterCommand {
   static override examples = ['<%= config.bin %> adopt', '<%= config.bin %> adopt archive --yes'];
   static override args = {
     archive: string({
-      description: 'the archive that is to follow this cluster (with --yes, that of --backup)',
+      description: 'the archive that this cluster continues (with --yes, that of --backup)',
       ignoreStdin: true,
     }),
   };
@@ -67,7 +67,7 @@ export default class Adopt extends ClusterCommand {
     const name =
       args.archive ?? (flags.yes ? (await backupSettingsOf(cluster.layout))?.location : undefined);
     if (name === '' || (name === undefined && flags.yes))
-      throw usageError('adopt', 'ARCHIVE is missing');
+      throw usageError('adopt', 'name the ARCHIVE that this cluster should continue');
     const hasDirectory = name === undefined || !isRemote(cluster);
     const directory = hasDirectory ? await this.#adoptDirectory(flags, name === undefined) : {};
     const archive = name === undefined ? {} : await this.#adoptArchive(name, flags);

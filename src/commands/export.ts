@@ -100,7 +100,7 @@ export default class Export extends ClusterCommand {
       helpValue: 'FILE',
     }),
     overwrite: boolean({
-      description: 'replace --output in one step, if it is an earlier export in this format',
+      description: 'replace the file in one step, if it is an earlier export in this format',
       dependsOn: ['output'],
     }),
     from: string({

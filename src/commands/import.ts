@@ -91,10 +91,10 @@ export default class Import extends BatchCommand {
     'or consul kv export, plain or gzip. The whole file is validated before the first key is written, ' +
     'and its keys are overwritten. A list of operations, such as the default output of omnikv ' +
     'export, runs line by line as in omnikv batch; --format jsonl validates an export first. ' +
-    "Redis's dump.rdb, or the socket or the redis:// or rediss:// URL of a running Redis or Valkey, is copied " +
+    "Redis's dump.rdb, or the socket or the redis:// or rediss:// URL of a running Redis or Valkey, is imported " +
     'with all its types, databases and deadlines, and so is a backup, a moment of an archive, or an export with Redis keys. ' +
-    'Such a copy writes nothing if the cluster holds other data or has had these keys before, unless --replace, --keep-existing or --merge is given. ' +
-    'Nothing is written either if something cannot be copied, or if a Redis changes while it is read. ' +
+    'Each of these is a whole store, whose import writes nothing if the cluster holds other data or has had these keys before, unless --replace, --keep-existing or --merge is given. ' +
+    'Nothing is written either if something cannot be imported, or if a Redis changes while it is read. ' +
     '--replace also removes the keys that the source lacks, changes all keys in one step, and saves the previous ones. ' +
     'To take back a flush, use omnikv undo.';
   static override examples = [
@@ -111,7 +111,7 @@ export default class Import extends BatchCommand {
   static override flags = {
     ...dryRunFlag(),
     'keep-existing': boolean({
-      description: 'add only the keys that the cluster lacks; resumes a copy',
+      description: 'add only the keys that the cluster lacks; resumes an import',
     }),
     merge: boolean({
       description: 'save and overwrite the keys that both have, and keep the others',
@@ -353,7 +353,7 @@ export default class Import extends BatchCommand {
     } else if (event.kind === 'libraries') {
       const action = flags['dry-run'] ? `would ${event.action}` : `${event.action}s`;
       this.output.note(`${action} ${describeLibraries(event.libraries)}`);
-    } else this.output.warn(`cannot copy ${describeLibraries(data.libraries)}: ${event.reason}`);
+    } else this.output.warn(`cannot import ${describeLibraries(data.libraries)}: ${event.reason}`);
   }
 
   #report(
@@ -437,9 +437,9 @@ function cannotCopy({ format, isStore, obstacleCount, isDamaged }: ImportData): 
       : 'Change the file';
   return new OmnikvError(
     isDamaged === true ? 'OMNIKV_CORRUPT_DATA' : 'OMNIKV_INVALID_VALUE',
-    `${items} cannot be copied; nothing was imported`,
+    `${items} cannot be imported; nothing was imported`,
     {
-      suggestions: [advice`${remedy}, or copy the rest: ${again({ 'skip-unsupported': true })}`],
+      suggestions: [advice`${remedy}, or import the rest: ${again({ 'skip-unsupported': true })}`],
     },
   );
 }

@@ -25,8 +25,8 @@ export default class Shell extends StoreCommand {
   static override description =
     'put, get, mget, del, incr, decr, cas, expire, scan, transaction and quota work like the ' +
     'commands, and help lists them. Quotes and # work as in a POSIX shell, and ; separates ' +
-    'operations. Ctrl-C abandons a line, and Ctrl-D leaves the shell. The history is saved in ' +
-    '$XDG_STATE_HOME/omnikv/history, except for lines that begin with a space. For a script on ' +
+    'operations. Ctrl-C abandons a line, and Ctrl-D leaves the shell. The lines are saved in ' +
+    '$XDG_STATE_HOME/omnikv/history, except for those that begin with a space. For a script on ' +
     'standard input, the default timeout is 1m.';
   static override examples = [
     "<%= config.bin %> shell -c 'put a 1; get a'",
@@ -34,7 +34,7 @@ export default class Shell extends StoreCommand {
   ];
   static override flags = {
     command: string({ char: 'c', description: 'run these operations', helpValue: 'LINE' }),
-    'no-history': boolean({ description: 'do not read or save the history' }),
+    'no-history': boolean({ description: 'do not recall earlier lines, or save new ones' }),
     timeout: timeoutFlag(),
   };
 
@@ -97,7 +97,8 @@ export default class Shell extends StoreCommand {
 
   async #interact(shell: ShellRun, isWithoutHistory: boolean): Promise<void> {
     const history = isWithoutHistory ? undefined : new ShellHistory(historyPath(process.env));
-    if (history?.problem !== undefined) this.output.note(`no history: ${history.problem}`);
+    if (history?.problem !== undefined)
+      this.output.note(`your lines are not saved: ${history.problem}`);
     const terminal = createInterface({
       input: process.stdin,
       output: process.stderr,

@@ -85,7 +85,7 @@ it('explains each misuse', async () => {
     [['backup', 'file', '--keep', '1d'], 64, '--keep goes with --follow'],
     [['backup', archive, '--follow', '--keep', '7'], 64, 'is not a time'],
     [['backup', 'file', '--max-size', '1GiB'], 64, '--max-size goes with --follow'],
-    [['export', archive, '--history', '7'], 4, 'has no history 7'],
+    [['export', archive, '--history', '7'], 4, 'has no timeline 7'],
     [['entries', archive, '--flushes', '--check'], 64, 'use only one'],
     [['backup', '-', '--follow'], 64, 'needs a directory'],
     [['backup', cluster.directory, '--follow'], 64, 'not empty'],

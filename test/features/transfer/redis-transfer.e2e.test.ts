@@ -72,8 +72,8 @@ describe.skipIf(!HAS_REDIS)('Redis data', () => {
       '"bad\\xff\\u001b" in database 0: its value has 67108865 bytes, and the limit is 67108864',
       '"bad-list" in database 0: a value has 67108865 bytes',
       'b…" in database 0: its name has 65537 bytes',
-      'cannot copy database 17, which has 1 key',
-      '4 items of the Redis cannot be copied; nothing was imported',
+      'cannot import database 17, which has 1 key',
+      '4 items of the Redis cannot be imported; nothing was imported',
     ]) {
       expect(stderr).toContain(text);
     }

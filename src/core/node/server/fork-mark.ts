@@ -54,7 +54,7 @@ export class ForkMark {
       suggestions: [
         save,
         advice`Then replace it: ${replaceNodes(pid)}`,
-        `If you give the other nodes data that matches this node's instead, delete ${resolve(this.#path)} before you start it.`,
+        `To keep this node's data instead, give the other nodes matching data, and delete ${resolve(this.#path)} before you start this node.`,
       ],
     });
   }

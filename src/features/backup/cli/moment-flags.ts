@@ -15,7 +15,7 @@ const timeFlag = custom<number>({
 });
 
 export function historyFlag() {
-  return indexFlag({ description: 'use only the history of the archive with this number' });
+  return indexFlag({ description: "use only the archive's timeline with this number" });
 }
 
 const clusterIdFlag = custom({

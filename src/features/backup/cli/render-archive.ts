@@ -55,7 +55,7 @@ function describeEvent(event: ArchiveEvent): string {
     case 'gap':
       return (
         `the archive has a gap after ${formatTime(event.sinceMs)}, from index ${event.fromIdx} to ` +
-        `${event.toIdx}: ${GAP_CAUSES[event.cause]}. It continues from a new snapshot, as history ${event.history}`
+        `${event.toIdx}: ${GAP_CAUSES[event.cause]}. It continues from a new snapshot, as timeline ${event.history}`
       );
     case 'continued':
       return `this cluster was restored, so its archive continues in ${printable(event.location)}`;
@@ -71,7 +71,7 @@ export function noteMoment(
   { isKnown } = { isKnown: false },
 ): JsonObject {
   const { snapshotIdx: beforeIdx, history, isTimeConfirmed, warnings } = source;
-  const place = `index ${beforeIdx}${history > 1 ? ` of history ${history}` : ''}`;
+  const place = `index ${beforeIdx}${history > 1 ? ` of timeline ${history}` : ''}`;
   const lastTime = formatTime(source.timeMs);
   for (const warning of warnings) output.warn(warning);
   if (!isKnown)
@@ -134,7 +134,7 @@ export async function renderChanges(
     search,
     ({ history, index, timeMs, db, change, user, credential }) => {
       const time = formatTime(timeMs);
-      const suffix = hasHistories ? `  history ${history}` : '';
+      const suffix = hasHistories ? `  timeline ${history}` : '';
       count += 1;
       if (output.isJson)
         changes.push({

@@ -49,8 +49,5 @@ function hasFileAt(path: string): boolean {
   if (isStandardOutput(path) || /^\/(?:dev|proc\/self)\/fd\//.test(path)) return false;
   if (attempt(() => statSync(path).isFile()) !== true) return false;
   if (lstatSync(path).isFile()) return true;
-  throw notOverwritten(
-    path,
-    'it is a symbolic link, and either the link or its target may be meant',
-  );
+  throw notOverwritten(path, 'it is a symbolic link; name its target to overwrite that file');
 }

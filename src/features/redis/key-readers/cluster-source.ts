@@ -244,7 +244,7 @@ function checkClaim({ name }: Primary, before: Claim, now: Claim): void {
 }
 
 function slotsMoved(problem: string): OmnikvError {
-  const message = `${problem}, so a copy could lack keys; nothing was written`;
+  const message = `${problem}, so the import could lack keys; nothing was written`;
   return new OmnikvError('OMNIKV_SOURCE_CHANGED', message, {
     suggestions: ['Import again when redis-cli --cluster check finds no open slot.'],
   });

@@ -172,7 +172,7 @@ class Pass {
         ? { owner: SHARED, code }
         : { obstacle: 'a function library: it is too large' };
     } else if (record.kind === 'moduleData') {
-      yield { note: `what the module ${record.module} keeps outside of keys is not copied` };
+      yield { note: `what the module ${record.module} keeps outside of keys is not imported` };
     } else if (/^aof-(?:base|preamble)$/.test(record.name) && record.value === '1') {
       const subject = 'the writes that follow this file in its append-only log';
       yield* this.#once(subject, 'start a Redis on that log, and import it by its redis:// URL');

@@ -67,14 +67,14 @@ export function redisUrlFlags() {
       description: 'a file with the password of the Redis (REDISCLI_AUTH)',
       helpValue: 'FILE',
     }),
-    'allow-changes': boolean({ description: 'copy a Redis even if it changes meanwhile' }),
+    'allow-changes': boolean({ description: 'import a Redis even if it changes meanwhile' }),
     'redis-ca': string({ description: 'the authority to trust for rediss://', helpValue: 'FILE' }),
   };
 }
 
 export function skipFlag() {
   return {
-    'skip-unsupported': boolean({ description: 'leave out what cannot be copied' }),
+    'skip-unsupported': boolean({ description: 'leave out what cannot be imported' }),
   };
 }
 

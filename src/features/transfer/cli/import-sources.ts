@@ -183,7 +183,7 @@ async function openText(
     () => (input.sizeBytes === undefined ? undefined : input.readBytes / input.sizeBytes),
   );
   for (const note of staged.notes) context.output.note(printable(note));
-  for (const each of staged.obstacles) context.output.note(printable(`cannot copy ${each}`));
+  for (const each of staged.obstacles) context.output.note(printable(`cannot import ${each}`));
   return dataOfText(staged, prefix ?? '');
 }
 

@@ -69,7 +69,7 @@ export async function checkStore(source: ImportSource, options: CheckOptions): P
     throw error;
   }
   const count = data.obstacleCount - MAX_NAMED_OBSTACLES;
-  if (count > 0) options.note(`cannot copy ${count} further ${count === 1 ? 'key' : 'keys'}`);
+  if (count > 0) options.note(`cannot import ${count} further ${count === 1 ? 'key' : 'keys'}`);
   return data;
 }
 
@@ -220,7 +220,7 @@ class CheckedStore implements ImportData {
   #report(obstacle: string): void {
     this.obstacleCount += 1;
     if (this.obstacleCount <= MAX_NAMED_OBSTACLES)
-      this.#options.note(printable(`cannot copy ${obstacle}`));
+      this.#options.note(printable(`cannot import ${obstacle}`));
   }
 }
 

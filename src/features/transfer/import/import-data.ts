@@ -100,12 +100,12 @@ export function sizeOf(item: ImportItem): number {
 export async function rejectChanged(data: ImportData, outcome?: string): Promise<void> {
   if ((await data.hasChanged?.()) !== true) return;
   const problem =
-    'the Redis has changed while it was read, so a copy could lack some data and have other data twice';
+    'the Redis has changed while it was read, so the import could lack some data and have other data twice';
   throw new OmnikvError('OMNIKV_SOURCE_CHANGED', outcome ? `${problem}; ${outcome}` : problem, {
     suggestions: [
       'Stop the programs that write to the Redis, and run the same command again.',
       'Or use a dump, which is one consistent state: redis-cli --rdb dump.rdb writes one, and omnikv import reads it.',
-      advice`If an inexact copy will do, as for a cache: ${again({ 'allow-changes': true })}`,
+      advice`If an inexact import will do, as for a cache: ${again({ 'allow-changes': true })}`,
     ],
   });
 }

@@ -226,7 +226,7 @@ describe('the archiver', () => {
     s.adopt();
     s.assertLatest();
     s.write(5);
-    expect(() => s.world.restore({ kind: 'before', idx })).toThrow('histories 1 and 2');
+    expect(() => s.world.restore({ kind: 'before', idx })).toThrow('timelines 1 and 2');
     expect(s.world.restore({ kind: 'before', idx, history: 1 })).toBe(digest);
     expect(s.report).toMatchObject({ gapCount: 1, error: undefined });
   });

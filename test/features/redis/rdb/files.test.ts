@@ -64,7 +64,7 @@ describe('the file of a real server', () => {
     const notes = (await importFile(redis, fixture('redis-8.8-extras.rdb'))).join('\n');
     expect(notes).toContain('"array" in database 0: omnikv does not have its type, array');
     expect(notes).toContain('"vectors" in database 0: omnikv does not have its type, vectorset');
-    expect(notes).toContain('cannot copy the ids of idempotent producers in database 0');
+    expect(notes).toContain('cannot import the ids of idempotent producers in database 0');
     expect(ask('XLEN produced')).toBe(1);
     expect(ask('XAUTOCLAIM released g c 1000000000000 0 JUSTID')).toEqual(['0-0', ['1-1'], []]);
   });
@@ -123,7 +123,7 @@ describe('a file', () => {
       expect.stringContaining('the writes that follow this file in its append-only log'),
       expect.stringContaining('"late" in database 0: a value has 67108865 bytes'),
       expect.stringContaining('n…" in database 0: its name has 65537 bytes'),
-      'cannot copy database 16: omnikv has the databases 0 to 15',
+      'cannot import database 16: omnikv has the databases 0 to 15',
     ]);
     expect([ask('DBSIZE'), ask('MGET k late')]).toEqual([2, ['v', 'stays']]);
   });

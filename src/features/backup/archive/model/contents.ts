@@ -143,7 +143,7 @@ function lossBetween(contents: Contents, range: Range | undefined, next: Range |
   };
   const [known, log] = [unusable.find(isStranded), logs.find(isStranded)];
   if (known !== undefined || log === undefined) return known?.problem;
-  const history = `history ${numberOf(log.history)} in ${location}`;
+  const history = `timeline ${numberOf(log.history)} in ${location}`;
   return log.history === range?.history
     ? `the entries ${range.toIdx} to ${log.firstIdx - 1} of ${history} are missing, before ${log.name}`
     : `the snapshot of ${history} is missing`;
@@ -157,6 +157,6 @@ export function formatTime(timeMs: number): string {
 export function describeRange(range: Range, contents: Contents): string {
   const { history, fromMs, toMs, fromIdx, toIdx } = range;
   const number =
-    numberOf(historiesOf(contents).at(-1)!) > 1 ? ` in history ${numberOf(history)}` : '';
+    numberOf(historiesOf(contents).at(-1)!) > 1 ? ` in timeline ${numberOf(history)}` : '';
   return `${formatTime(fromMs)} to ${formatTime(toMs)} (index ${fromIdx} to ${toIdx})${number}`;
 }

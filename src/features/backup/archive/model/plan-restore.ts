@@ -36,7 +36,7 @@ export interface Place {
 export function inHistory(contents: Contents, number: number | undefined): Contents {
   if (number === undefined) return contents;
   if (!historiesOf(contents).map(numberOf).includes(number))
-    throw notArchived(contents, `the archive has no history ${number}`);
+    throw notArchived(contents, `the archive has no timeline ${number}`);
   const isOwn = ({ history }: { history: string }): boolean => numberOf(history) === number;
   return {
     location: contents.location,
@@ -72,7 +72,7 @@ export function inSeveralHistories(
   places: readonly { readonly history: string }[],
 ): OmnikvError {
   const numbers = places.map(({ history }) => numberOf(history)).join(' and ');
-  return notArchived(contents, `${moment} is in the histories ${numbers}: add --history N`);
+  return notArchived(contents, `${moment} is in the timelines ${numbers}: add --history N`);
 }
 
 export function rangeAt({ ranges }: Contents, { history, idx }: Place): Range | undefined {

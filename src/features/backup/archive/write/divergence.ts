@@ -107,7 +107,7 @@ export function describeDivergence({ entryCount, fromMs, toMs, writer }: Diverge
 }
 
 export function archiveDiffers(location: string, divergence: Divergence): OmnikvError {
-  const message = `nothing is archived, because this cluster is an older or another copy, and lacks ${describeDivergence(divergence)}`;
+  const message = `nothing is archived, because this cluster is an older or a rival copy, and lacks ${describeDivergence(divergence)}`;
   return new OmnikvError('OMNIKV_ARCHIVE_DIFFERS', message, {
     suggestions: [
       advice`If the archive is right, stop all nodes, and restore it: ${{ kind: 'restoreArchive', location }}`,

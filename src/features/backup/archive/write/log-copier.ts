@@ -165,7 +165,7 @@ export class LogCopier {
       return true;
     }
     const isNext = this.history === history && buffer.end.idx === fromIdx;
-    assertRule(isNext, 'Y6', 'the history has changed while its next entries were fetched');
+    assertRule(isNext, 'Y6', 'the timeline has changed while its next entries were fetched');
     this.#addSteps();
     buffer.add(page.entries, this.reading!);
     for (const entry of page.entries) this.fetchedBytes += entry.length;

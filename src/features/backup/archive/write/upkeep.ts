@@ -73,7 +73,7 @@ export class Upkeep {
         if (!isFollowing() || wasInterruptedBelow(history, idx)) return;
       } while (history.stored!.idx < idx);
       const isReached = history.stored!.idx >= idx && !wasInterruptedBelow(history, idx);
-      assertRule(isReached, 'Y6', 'a snapshot may belong to another log than its history');
+      assertRule(isReached, 'Y6', 'a snapshot may belong to another log than its timeline');
       const name = nameOf({
         kind: 'snapshot',
         history: history.id,

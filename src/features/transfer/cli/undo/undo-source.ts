@@ -113,7 +113,7 @@ export async function openUndoSource(
     const rest = importInstead(past.location!, { 'skip-unsupported': true });
     throw new OmnikvError(
       'OMNIKV_INVALID_VALUE',
-      'a function library of that moment cannot be copied; nothing was replaced',
+      'a function library of that moment cannot be restored; nothing was replaced',
       {
         suggestions: [advice`To bring back the rest: ${rest}`],
       },

@@ -239,7 +239,7 @@ function checkCluster({ clusterId, store }: Catalog, ownId: string): void {
   throw new OmnikvError('OMNIKV_WRONG_CLUSTER', message, {
     suggestions: [
       'Check the archive, and --dir or --url.',
-      advice`To copy a state of another cluster on purpose: ${importInstead(store.location)}`,
+      advice`To import a state of another cluster on purpose: ${importInstead(store.location)}`,
     ],
   });
 }
