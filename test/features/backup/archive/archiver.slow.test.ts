@@ -217,7 +217,7 @@ describe('the archiver', () => {
     expect(s.report).toMatchObject({ ageMs: undefined, windowStartMs: undefined });
   });
 
-  it('needs --history for an index that two histories have', () => {
+  it('needs --history for an index that two timelines have', () => {
     const s = new Scenario();
     s.start();
     const { idx, digest } = s.write(5);
