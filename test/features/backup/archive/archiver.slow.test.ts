@@ -217,7 +217,7 @@ describe('the archiver', () => {
     expect(s.report).toMatchObject({ ageMs: undefined, windowStartMs: undefined });
   });
 
-  it('needs --history for an index that two histories have', () => {
+  it('needs --history for an index that two timelines have', () => {
     const s = new Scenario();
     s.start();
     const { idx, digest } = s.write(5);
@@ -226,7 +226,7 @@ describe('the archiver', () => {
     s.adopt();
     s.assertLatest();
     s.write(5);
-    expect(() => s.world.restore({ kind: 'before', idx })).toThrow('histories 1 and 2');
+    expect(() => s.world.restore({ kind: 'before', idx })).toThrow('timelines 1 and 2');
     expect(s.world.restore({ kind: 'before', idx, history: 1 })).toBe(digest);
     expect(s.report).toMatchObject({ gapCount: 1, error: undefined });
   });
