@@ -14,7 +14,13 @@ import { compare, type Rounds } from '../harness/comparison.ts';
 import { median } from '../harness/figures.ts';
 import { reportRows, rowOf, type Row } from '../harness/rows.ts';
 import { runScript, withDirectory, withStarted } from '../harness/script.ts';
-import { passFirstSnapshot, REDIS_SETUPS, startOmnikv, startRedisServers, type Endpoint } from '../redis/servers.ts';
+import {
+  passFirstSnapshot,
+  REDIS_SETUPS,
+  startOmnikv,
+  startRedisServers,
+  type Endpoint,
+} from '../redis/servers.ts';
 
 type Start = (directory: string) => Promise<Endpoint & { stop(): Promise<void> }>;
 

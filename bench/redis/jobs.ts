@@ -140,7 +140,11 @@ export class Jobs {
   }
 
   /** Like `paced`, and also measures the CPU time of the servers. */
-  async pacedOn(servers: Servers, jobsPerSecond: number, durationMs: number): Promise<PacedFigures> {
+  async pacedOn(
+    servers: Servers,
+    jobsPerSecond: number,
+    durationMs: number,
+  ): Promise<PacedFigures> {
     const cpuBeforeMs = cpuMsOf(servers.osPids);
     const latencies = await this.paced(jobsPerSecond, durationMs);
     return { ...latencies, cpuMs: (cpuMsOf(servers.osPids) - cpuBeforeMs) / latencies.jobCount };

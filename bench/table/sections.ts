@@ -82,7 +82,11 @@ export const SECTIONS: readonly Section[] = [
     measure: comparisonsOf('redis/main.ts'),
   },
   // One repetition takes nine minutes.
-  { name: 'steady', title: 'Jobs at ordinary rates', measure: () => figuresOf('steady/main.ts', '--rates 20,200') },
+  {
+    name: 'steady',
+    title: 'Jobs at ordinary rates',
+    measure: () => figuresOf('steady/main.ts', '--rates 20,200'),
+  },
   {
     name: 'latency',
     title: "One caller's latency",
