@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { generateHybridIdentity } from 'age-encryption';
 import { afterAll, expect, it } from 'vitest';
 
 import { backupSource } from '../../../../src/features/backup/snapshots/index.ts';
@@ -15,6 +16,7 @@ import {
   openStore,
   readKeyFile,
 } from '../../../../src/features/backup/object-store/index.ts';
+import { parseKey } from '../../../../src/features/backup/object-store/key-file.ts';
 import {
   chunksOf,
   readAll,
@@ -33,6 +35,16 @@ const otherKey = await readKeyFile(join(root, 'other'));
 const store = await openStore(root);
 const KEY_ERROR = { code: 'OMNIKV_KEY_FILE' };
 const DAMAGE = { code: 'OMNIKV_CORRUPT_DATA' };
+
+// age-encryption 0.4 refuses to encrypt for both kinds, which is why the package stays on 0.3.
+it('a rotation to a post-quantum identity leaves backups that either identity reads', async () => {
+  const lines = [readFileSync(join(root, 'key'), 'utf8'), await generateHybridIdentity()];
+  await withKey(store, await parseKey('both', lines.join('\n'))).put('rotated', noise(100));
+  for (const line of lines) {
+    const single = await parseKey('one', line);
+    expect(await readAll(withKey(store, single).get('rotated'))).toEqual(noise(100));
+  }
+});
 
 it.each([0, 1, 65_536, 65_537])(
   '%i bytes come back, and put reports the stored size',
