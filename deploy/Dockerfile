@@ -31,5 +31,5 @@ VOLUME /var/lib/omnikv
 ENV MALLOC_ARENA_MAX=1
 EXPOSE 6379 16664 16680
 # Node.js is process 1, with the V8 flags that `omnikv start` gives a node. `run` adds the heap's size.
-ENTRYPOINT ["node", "--max-semi-space-size=8", "--initial-old-space-size=64", "--v8-pool-size=1", "--no-parallel-scavenge", "--no-allocation-site-pretenuring", "--invocation-count-for-maglev=100", "--invocation-count-for-turbofan=750", "--no-maglev-destroy-on-background", "/opt/omnikv/bin/run.js"]
+ENTRYPOINT ["node", "--max-semi-space-size=8", "--initial-old-space-size=64", "--v8-pool-size=1", "/opt/omnikv/bin/run.js"]
 CMD ["run"]

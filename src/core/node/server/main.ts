@@ -17,7 +17,7 @@ import { EXIT, OmnikvError } from '../../base/errors.ts';
 import { MIN_OPEN_FILES, SHUTDOWN_GRACE_MS } from '../../base/limits.ts';
 import { FileLogger } from '../../base/platform/node/file-logger.ts';
 import { machine } from '../../base/platform/machine.ts';
-import { setLateFlags } from '../../base/platform/memory/start-flags.ts';
+import { missingFlags, setLateFlags } from '../../base/platform/memory/start-flags.ts';
 import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import { requireNode } from '../../base/platform/node/node-version.ts';
@@ -181,7 +181,7 @@ async function run(features: readonly NodeFeature[]): Promise<void> {
   const version = readVersion();
   const events = new RecentEvents(logger, nodeClock);
   events.info('starting', { version, osPid: process.pid, isRecovery: args.isRecovery });
-  if (isSupervised) completeFlags(logger);
+  if (isSupervised) logMissingFlags(logger);
   if (args.placement.leaderZone !== undefined && config.zone === undefined)
     logger.warn('flag-ignored', { flag: '--leader-zone', remedy: 'set --zone or OMNIKV_ZONE' });
   const setup: NodeSetup = {
@@ -201,6 +201,8 @@ async function run(features: readonly NodeFeature[]): Promise<void> {
     process: nodeProcess,
     logger: events,
   };
+  shrinkFirstBuffer();
+  setLateFlags('node', 'loaded');
   const node = await ServerNode.open(setup, features);
   stopInGoodOrder(node, logger);
   process.on('SIGHUP', () => node.reload());
@@ -222,13 +224,21 @@ function lastingLayoutOf(directory: string): ClusterLayout {
 }
 
 /** `omnikv run` lacks flags if Node.js could not start it again with them. */
-function completeFlags(log: FileLogger): void {
-  const flags = setLateFlags('node').join(' ');
+function logMissingFlags(log: FileLogger): void {
+  const flags = missingFlags('node').join(' ');
   const remedy = 'use the command that omnikv run --print-command prints';
   if (flags !== '') log.info('flags-missing', { flags, remedy });
   const { NODE_OPTIONS = '', OMNIKV_NODE_OPTIONS = '' } = process.env;
   if (NODE_OPTIONS.includes(OMNIKV_NODE_OPTIONS)) return;
   log.warn('variable-ignored', { variable: 'OMNIKV_NODE_OPTIONS', use: 'NODE_OPTIONS' });
+}
+
+/**
+ * V8 compiles typed arrays on the assumption that no buffer shrinks, and discards all that code when
+ * one does. A slab shrinks sooner or later, so the first time should be before anything is compiled.
+ */
+function shrinkFirstBuffer(): void {
+  new ArrayBuffer(1, { maxByteLength: 1 }).resize(0);
 }
 
 /** Removes the token from the environment, so that no child process inherits it. */

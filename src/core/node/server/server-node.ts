@@ -14,6 +14,7 @@ import { assert } from '../../base/assert.ts';
 import { OmnikvError } from '../../base/errors.ts';
 import { ORDINARY_ELECTION_MS, ORDINARY_ELECTION_ROUNDS } from '../../base/limits.ts';
 import { machine } from '../../base/platform/machine.ts';
+import { setLateFlags } from '../../base/platform/memory/start-flags.ts';
 import { nodeClock } from '../../base/platform/node/node-clock.ts';
 import { nodeFileSystem } from '../../base/platform/node/node-file-system.ts';
 import { nodeRandom } from '../../base/platform/node/node-random.ts';
@@ -26,6 +27,7 @@ import type { RequestHandlers } from './client-service.ts';
 import { Exposition } from './exposition.ts';
 import { FaultLoader } from './fault-loader.ts';
 import { FaultyDisk } from './faulty-disk.ts';
+import { FirstLoad } from './first-load.ts';
 import { LowPriorityStart } from './low-priority-start.ts';
 import { NodeMemory } from './memory-budget.ts';
 import type {
@@ -52,6 +54,7 @@ export class ServerNode {
   readonly #faults: FaultLoader;
   readonly #watchdog: RunFileWatchdog;
   readonly #status: StatusReport;
+  readonly #firstLoad = new FirstLoad(() => setLateFlags('node', 'busy'));
   #isStopping = false;
   #isContinued = false;
 
@@ -280,13 +283,14 @@ export class ServerNode {
   }
 
   #onTick(lateMs: number): void {
-    const { config, quorum } = this.#node;
+    const { config, quorum, replica, meter } = this.#node;
     this.#status.loopDelay.record(lateMs);
     // Require SIGCONT, because an overloaded machine also makes ticks late.
     const wasPaused = this.#isContinued && lateMs >= config.tickMs;
     this.#isContinued = false;
     for (const part of this.#parts) part.onTick?.(lateMs, wasPaused);
     quorum.onTick();
+    this.#firstLoad.check(nodeClock.nowMs(), replica.appliedIdx + meter.reads.count);
   }
 
   async #metrics(seesAll: boolean): Promise<string> {

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
@@ -47,8 +48,17 @@ it.each(['node', 'gateway'] as const)(
   },
 );
 
+it('this version of Node.js knows each flag that a process sets late', () => {
+  const flags = (['loaded', 'busy'] as const).flatMap((stage) => flagsFor('node', '', { stage }));
+  expect(flags).not.toEqual([]);
+  expect(spawnSync(process.execPath, [...flags, '-e', '0'])).toMatchObject({ status: 0 });
+});
+
 it('a future version of Node.js gets no flag that it may lack', () => {
-  const flags = (version: string) => flagsFor('gateway', '', { version, machineBytes: 2 ** 34 });
+  const flags = (version: string) =>
+    ([undefined, 'loaded', 'busy'] as const).flatMap((stage) =>
+      flagsFor('gateway', '', { version, machineBytes: 2 ** 34, stage }),
+    );
   expect(flags('26.10.0')).toContain('--no-maglev-destroy-on-background');
   expect(flags('27.0.0')).toEqual([]);
 });

@@ -1,5 +1,5 @@
 /**
- * The V8 flags and the settings of malloc with which every node, gateway and archiver starts, whether
+ * The V8 flags and the settings of malloc of every node, gateway and archiver, whether
  * a command spawns it or becomes it. `npm run bench -- sizing` measures their effect.
  */
 
@@ -9,12 +9,18 @@ import { gatewayShareOf, readProcessMemory } from './memory-limits.ts';
 
 export type Program = 'node' | 'gateway' | 'archiver';
 
+/**
+ * When a process sets a flag itself. Such a flag voids the bytecode that Node.js has for its own modules,
+ * so it waits until they are `loaded`. Eager compilation pays only once the process is `busy`.
+ */
+type Stage = 'loaded' | 'busy';
+
 interface Flag {
   readonly flag: string;
   /** Node.js exits on an unknown flag, so a later major version than this does not get it. */
   readonly lastVersion?: number;
-  /** V8 heeds the flag even if a running process sets it. */
-  readonly worksLate?: boolean;
+  /** Undefined if V8 heeds the flag only on the command line. */
+  readonly stage?: Stage;
 }
 
 const MiB = 1_024 * 1_024;
@@ -23,10 +29,15 @@ const MIN_HEAP_BYTES = 256 * MiB;
 const COMPILER: readonly Flag[] = [
   // Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
   // These flags divide the thresholds by four.
-  { flag: '--invocation-count-for-maglev=100', lastVersion: 26, worksLate: true },
-  { flag: '--invocation-count-for-turbofan=750', lastVersion: 26, worksLate: true },
+  { flag: '--invocation-count-for-maglev=100', lastVersion: 26, stage: 'busy' },
+  { flag: '--invocation-count-for-turbofan=750', lastVersion: 26, stage: 'busy' },
+  // A function would wait 500 calls after each new fact about its types, which voids the first threshold.
+  { flag: '--minimum-invocations-after-ic-update=50', lastVersion: 26, stage: 'busy' },
+  // Many hidden classes have no object between two batches. A full collection would free them, and
+  // discard the optimised code that refers to them.
+  { flag: '--retain-maps-for-n-gc=100000', lastVersion: 26, stage: 'loaded' },
   // A busy compiler thread is late to free its finished jobs, and malloc keeps the memory of that peak.
-  { flag: '--no-maglev-destroy-on-background', lastVersion: 26, worksLate: true },
+  { flag: '--no-maglev-destroy-on-background', lastVersion: 26, stage: 'loaded' },
 ];
 // By default, V8 grows the young generation to 2 × 16 MB or more, and does not release that memory.
 const SMALL_YOUNG_HEAP: Flag = { flag: '--max-semi-space-size=8' };
@@ -42,11 +53,11 @@ const FLAGS: Record<Program, (machineBytes: number) => readonly Flag[]> = {
     // Use one background thread for compilation, and do not let young-generation collections on the
     // event loop wait for that thread (S14).
     { flag: '--v8-pool-size=1' },
-    { flag: '--no-parallel-scavenge', worksLate: true },
+    { flag: '--no-parallel-scavenge', stage: 'loaded' },
     // V8 would allocate the key-value records of a snapshot chunk in the old generation. Each young
     // collection would then copy the objects that dead records still point to, and stall the event
     // loop (R8).
-    { flag: '--no-allocation-site-pretenuring', worksLate: true },
+    { flag: '--no-allocation-site-pretenuring', stage: 'loaded' },
     ...COMPILER,
     // Node.js limits the heap to 4 GB or less, but any share of the data may be stored there. The
     // memory budget bounds the data, and `HeldMemory` the garbage.
@@ -73,26 +84,38 @@ export const MALLOC_ENVIRONMENT = {
   MALLOC_TOP_PAD_: String(16 * MiB),
 } as const;
 
+interface Traits {
+  readonly version?: string;
+  readonly machineBytes?: number;
+  /** Default: the flags of the command line. */
+  readonly stage?: Stage;
+}
+
 /** Returns the flags that a process needs in addition to `given`, whose own settings count. */
 export function flagsFor(
   program: Program,
   given = '',
-  { version = process.versions.node, machineBytes = readProcessMemory().machineBytes } = {},
+  {
+    version = process.versions.node,
+    machineBytes = readProcessMemory().machineBytes,
+    stage,
+  }: Traits = {},
 ): string[] {
   const major = Number.parseInt(version, 10);
   const settings = new Set(given.match(/--[\w-]+/g)?.map(settingOf));
   return FLAGS[program](machineBytes)
-    .filter(({ lastVersion = Infinity }) => major <= lastVersion)
+    .filter((each) => each.stage === stage && major <= (each.lastVersion ?? Infinity))
     .map(({ flag }) => flag)
     .filter((flag) => !settings.has(settingOf(flag)));
 }
 
-/** Sets the flags that this process lacks if V8 still heeds them, and returns the others. */
-export function setLateFlags(program: Program): string[] {
-  const missing = flagsFor(program, [process.env.NODE_OPTIONS, ...process.execArgv].join(' '));
-  const late = FLAGS[program](0).flatMap(({ flag, worksLate }) => (worksLate ? [flag] : []));
-  for (const flag of missing) if (late.includes(flag)) setFlagsFromString(flag);
-  return missing.filter((flag) => !late.includes(flag));
+/** Returns the flags that this process was not started with. */
+export function missingFlags(program: Program, traits?: Traits): string[] {
+  return flagsFor(program, [process.env.NODE_OPTIONS, ...process.execArgv].join(' '), traits);
+}
+
+export function setLateFlags(program: Program, stage: Stage): void {
+  for (const flag of missingFlags(program, { stage, machineBytes: 0 })) setFlagsFromString(flag);
 }
 
 /** What a flag sets, however it is spelled. */

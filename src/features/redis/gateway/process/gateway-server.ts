@@ -19,6 +19,7 @@ import type { ClusterLayout } from '../../../../core/config/cluster-layout.ts';
 import { machine } from '../../../../core/base/platform/machine.ts';
 import { HeldMemory } from '../../../../core/base/platform/memory/held-memory.ts';
 import { readProcessMemory } from '../../../../core/base/platform/memory/memory-limits.ts';
+import { setLateFlags } from '../../../../core/base/platform/memory/start-flags.ts';
 import { nodeRandom } from '../../../../core/base/platform/node/node-random.ts';
 import { realClock, realScheduler } from '../../../../core/base/platform/node/real-time.ts';
 import { nodeSocketFiles } from '../../../../core/base/platform/node/socket-file.ts';
@@ -82,6 +83,7 @@ export class GatewayServer {
       usualOverheadBytes: () => ceilingOf(memory) / 2,
     });
     this.#held.start();
+    for (const stage of ['loaded', 'busy'] as const) setLateFlags('gateway', stage);
     this.#gateway = new Gateway({
       clientIdBase: randomInt(2 ** 32, 2 ** 46),
       client: new Client(new ConfirmedReads(options.client.sender, realPorts)),
