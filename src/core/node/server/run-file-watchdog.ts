@@ -85,7 +85,7 @@ export class RunFileWatchdog {
     // pool has only four threads.
     const paths = [`${this.#dataPath}/IDENTITY`, layout.socketPointerFile, layout.clusterFile];
     if (layout.links?.has('data') === true) paths.push(layout.presentPathOf('data'));
-    for (const path of paths) await stat(path).catch(() => undefined);
+    for (const path of paths) await stat(path, { throwIfNoEntry: false }).catch(() => undefined);
     if (this.#isStopped) return;
     try {
       this.#checkData();
