@@ -90,8 +90,8 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'src/features/redis/engine/execution/unit-context.ts',
-        find: "if (mode !== 'round') throw new DiscardError(WOULD_WRITE);",
-        replace: '',
+        find: "if (mode !== 'round') throw new DiscardError(WOULD_WRITE);\n    assertEffect(",
+        replace: 'assertEffect(',
       },
     ],
     features: ['redis'],

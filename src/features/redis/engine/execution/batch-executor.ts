@@ -292,7 +292,7 @@ export class BatchExecutor {
       this.#kept.rewind(keptMark);
       const outcome = this.#outcomeOf(error, isTrial);
       isDiscarded = outcome.kind === 'discarded';
-      // A pop that was tried as a read is counted when it returns as a write (G56).
+      // A unit that was tried as a read is counted when it returns as a write (G56).
       if (outcome.kind === 'discarded' && !wouldWrite(outcome)) recorder?.finish(outcome, rights);
       else recorder?.abandon();
       return outcome;

@@ -485,7 +485,9 @@ export class UnitContext implements Context, ViewOwner {
   /** An event earns no work, because a command may report one although it has changed nothing. */
   #addEvent(event: string, db: number, key: ByteString): void {
     const { draft, mode } = this.#scope;
-    if (mode !== 'round' || db >= REDIS_DATABASES) return;
+    if (db >= REDIS_DATABASES) return;
+    // Only an entry can carry the event to subscribers (G56).
+    if (mode !== 'round') throw new DiscardError(WOULD_WRITE);
     // The decoder of every node would reject a longer name.
     assertRule(event.length <= MAX_EVENT_NAME_BYTES, 'G11', 'the name of an event is too long');
     if (key.length > MAX_REDIS_KEY_BYTES) throw keyTooLong(key);

@@ -9,7 +9,7 @@
 import type { Unit } from '../../engine/batch/batch.ts';
 import { wouldWrite } from '../../engine/batch/results.ts';
 import { findCommand } from '../../engine/commands/table.ts';
-import type { Batcher, Run } from '../requests/batcher.ts';
+import type { Run } from '../requests/batcher.ts';
 import { isUnavailable } from '../requests/failures.ts';
 
 type PopEnd = 'servedAtOnce' | 'servedLater' | 'timedOut';
@@ -34,20 +34,20 @@ export class PopForecast {
   }
 }
 
-/** Wraps a run that consists of one blocking pop. The wrapper submits the pop if it must write. */
-export function asRead(batcher: Batcher, pop: Run): Run {
+/** Wraps a run that consists of one blocking pop or script. The wrapper calls `sendAsWrite` if it must write. */
+export function asRead(run: Run, sendAsWrite: () => void): Run {
   return {
-    units: pop.units,
+    units: run.units,
     isRead: true,
-    sizeBytes: pop.sizeBytes,
-    isDropped: (delayMs) => pop.isDropped(delayMs),
+    sizeBytes: run.sizeBytes,
+    isDropped: (delayMs) => run.isDropped(delayMs),
     answered: (answer) => {
-      if (answer.results.some(wouldWrite)) batcher.submit(pop);
-      else pop.answered(answer);
+      if (answer.results.some(wouldWrite)) sendAsWrite();
+      else run.answered(answer);
     },
     failed: (error) => {
-      if (isUnavailable(error)) pop.failed(error);
-      else batcher.submit(pop);
+      if (isUnavailable(error)) run.failed(error);
+      else sendAsWrite();
     },
   };
 }

@@ -30,6 +30,7 @@ import type { Presence } from '../requests/read-window.ts';
 import type { AbandonedPops } from './abandoned-pops.ts';
 import { asRead, PopForecast } from './empty-pops.ts';
 import type { HeldRuns } from './held-runs.ts';
+import { ScriptForecast } from './idle-scripts.ts';
 import { Inbox, Unreadable, type Incoming } from './inbox.ts';
 import { hasInverse } from './inverse-of-pop.ts';
 import type { LatePops } from './late-pops.ts';
@@ -114,6 +115,7 @@ export class Pipeline<C extends Connection> implements Run {
   readonly #afterFirstAttempt: (() => void)[] = [];
   readonly #watches: RunWatches;
   readonly #forecast = new PopForecast();
+  readonly #scriptForecast = new ScriptForecast();
   #state = READY;
   #phase: Phase = 'open';
   /** The blocking pop that was open when the input or the connection ended, until that pop ends. */
@@ -331,6 +333,7 @@ export class Pipeline<C extends Connection> implements Run {
     // If a run with writes stops between a WATCH and its EXEC, its entry ends there too.
     const watchIdx = this.isRead ? sinceIdx : sinceIdx + 1;
     const plans = this.#endRun();
+    this.#scriptForecast.noteResult(results[0]);
     if (this.#abandoned !== undefined && results[0]?.kind === 'reply' && !this.#mayStillRead())
       this.#putBack({ result: results[0], sinceIdx });
     let next = 0;
@@ -389,11 +392,27 @@ export class Pipeline<C extends Connection> implements Run {
   }
 
   #submit(lines?: LinesAhead): void {
-    const { batcher, heldRuns, subscriptions } = this.#context;
+    const { heldRuns, subscriptions } = this.#context;
+    const probe = this.#scriptAsRead(lines) ?? this.#popAsRead();
+    heldRuns.submit(probe ?? this, subscriptions, lines);
+  }
+
+  #popAsRead(): Run | undefined {
     const last = this.#running.at(-1);
     const mayBlock = typeof last === 'object' && last.mayBlock;
-    const isProbe = mayBlock && this.#forecast.expectsNothing(last.unit);
-    heldRuns.submit(isProbe ? asRead(batcher, this) : this, subscriptions, lines);
+    if (!mayBlock || !this.#forecast.expectsNothing(last.unit)) return undefined;
+    return asRead(this, () => this.#context.batcher.submit(this));
+  }
+
+  /** While other writes are under way, a script shares their sync, and must not overtake them. */
+  #scriptAsRead(lines: LinesAhead | undefined): Run | undefined {
+    const { batcher, heldRuns, subscriptions, waiters } = this.#context;
+    if (!this.#scriptForecast.expectsNothing(this.units) || this.isRead) return undefined;
+    if (batcher.hasWrites || lines !== undefined) return undefined;
+    return asRead(this, () => {
+      this.#scriptForecast.noteMiss();
+      heldRuns.submit(this, subscriptions, waiters.findAhead(this.#running));
+    });
   }
 
   /** Starts the subscriptions that wait only for other subscription commands, or for unread replies (G66). */

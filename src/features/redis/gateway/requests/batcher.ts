@@ -128,6 +128,11 @@ export class Batcher {
     });
   }
 
+  /** Whether a write is queued or in flight. */
+  get hasWrites(): boolean {
+    return !this.#writes.isIdle;
+  }
+
   submit(run: Run): void {
     this.#lanesOf(run).add(laneOf(run), run);
     if (!run.isRead) this.#crowds?.onSubmitted(laneOf(run));

@@ -60,6 +60,11 @@ export class Lanes<R extends Queued> {
     return this.#queues.size === 0;
   }
 
+  /** Whether no run waits, and no batch is in flight. */
+  get isIdle(): boolean {
+    return this.isEmpty && this.#batchCount === 0;
+  }
+
   add(lane: number, run: R): void {
     const queue = this.#queues.get(lane);
     if (queue === undefined) this.#queues.set(lane, [run]);
