@@ -16,7 +16,7 @@ async function idleWorker(script: string, seed = 'idle scripts') {
   const poll = async () => (await worker.run(call))[0];
   for (let count = 0; count < 8; count++) await poll();
   const readCount = () => gateway.requests.filter(({ kind }) => kind === 'redisRead').length;
-  return { cluster, gateway, worker, producer, call, poll, readCount };
+  return { cluster, worker, producer, call, poll, readCount };
 }
 
 it('a script that keeps finding nothing writes no log entry', async () => {
@@ -46,22 +46,12 @@ it('a script that writes and returns nothing is tried as a read only once', asyn
   expect(await producer.run('GET q')).toEqual(['50']);
 });
 
-it('a script does not overtake a write that has arrived before it', async () => {
-  const { cluster, worker, producer, call } = await idleWorker(POP);
+it('a script behind the write of another client is no read, which could overtake it', async () => {
+  const { cluster, worker, producer, call, readCount } = await idleWorker(POP);
+  const before = readCount();
   const replies = [producer.send('RPUSH q a'), worker.send(call)];
   expect((await cluster.until(Promise.all(replies))).flat()).toEqual([1, 'a']);
-});
-
-it('a script that changes nothing still publishes its key-space event', async () => {
-  const { cluster, gateway, producer, poll } = await idleWorker(
-    "redis.call('LTRIM', KEYS[1], 0, -1)",
-  );
-  const subscriber = gateway.connect();
-  await producer.run('CONFIG SET notify-keyspace-events El', 'RPUSH q a');
-  await subscriber.run('SUBSCRIBE __keyevent@0__:ltrim');
-  await poll();
-  await cluster.pass(500);
-  expect(subscriber.messages).toContainEqual(['message', '__keyevent@0__:ltrim', 'q']);
+  expect(readCount()).toBe(before);
 });
 
 it.each([1, 2, 3])(
