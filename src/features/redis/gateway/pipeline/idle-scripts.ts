@@ -53,7 +53,7 @@ export class ScriptForecast {
     else streak = isEmpty ? Math.min(streak + 1, MIN_STREAK) : Math.min(streak, 0);
     if (this.#streaks === undefined || this.#streaks.size > MAX_STREAKS) this.#streaks = new Map();
     this.#streaks.set(this.#previous + sha1, streak);
-    this.#previous = sha1 + Number(isEmpty);
+    this.#previous = sha1 + String(isEmpty);
   }
 
   #streakOf(sha1: string): number {
