@@ -93,7 +93,9 @@ export class NativeChanges {
   }
 
   #changeOf(key: string): NativeChange | undefined {
-    return this.#changes.get(key) ?? (this.#isFlushed ? FLUSHED : undefined);
+    // A lookup in a `Map`, even an empty one, makes V8 copy a new string into the old generation.
+    const change = this.#changes.size === 0 ? undefined : this.#changes.get(key);
+    return change ?? (this.#isFlushed ? FLUSHED : undefined);
   }
 
   #has(key: string): boolean {

@@ -21,7 +21,9 @@ import {
   entryOfRecord,
   isQueueType,
   KEY_AT,
+  MAX_RECORD_KEY_BYTES,
   smallContentOf,
+  type RecordHead,
   type RedisEntry,
   type StoredEntry,
 } from './directory/record.ts';
@@ -31,6 +33,7 @@ import {
   createCollection,
   fieldExpiriesOf,
   isDroppedWhenEmpty,
+  smallFormatOf,
   typeOfEdit,
 } from './model/values.ts';
 import { SmallKeyReader } from './packed-keys.ts';
@@ -127,8 +130,9 @@ export class Database implements RedisDatabase {
   get(key: ByteString): StoredEntry | undefined {
     if (this.#open?.name === key) return this.#open;
     if (this.#size === 0) return undefined;
-    const entry =
-      this.#changed.get(key) ?? this.#keys.get({ hash: hashOfName(key), name: key }, this.#epoch);
+    // A lookup in a `Map`, even an empty one, makes V8 copy a new string into the old generation.
+    const changed = this.#changed.size === 0 ? undefined : this.#changed.get(key);
+    const entry = changed ?? this.#keys.get({ hash: hashOfName(key), name: key }, this.#epoch);
     if (entry === undefined) return undefined;
     this.#completeSums();
     return (this.#open = entry);
@@ -247,6 +251,7 @@ export class Database implements RedisDatabase {
    */
   edit(key: ByteString, edits: readonly Edit[]): boolean {
     const old = this.get(key);
+    if (old === undefined && edits.length === 1 && this.#addPacked(key, edits[0]!)) return false;
     const type = typeOfEdit(edits[0]!);
     if (old === undefined || typeof old.value === 'string' || old.value.type !== type) {
       this.#put(key, old, createCollection(type), ENDLESS, this.#epoch);
@@ -290,6 +295,32 @@ export class Database implements RedisDatabase {
       count += edits.length;
     }
     return count;
+  }
+
+  /**
+   * An import or an undo creates very many keys from one leaf each, and rarely touches them again. Such a
+   * leaf becomes a record without a collection in between. Returns false for any other edit.
+   */
+  #addPacked(name: ByteString, edit: Edit): boolean {
+    if (edit.kind !== 'hashPutAll' && edit.kind !== 'listAppend') return false;
+    const type = edit.kind === 'hashPutAll' ? 'hash' : 'list';
+    const format = smallFormatOf(type);
+    const keyLength = name.length;
+    if (keyLength > MAX_RECORD_KEY_BYTES || (type === 'hash' && !format.hasUniqueNames(edit.value)))
+      return false;
+    const { leaf, size, contentBytes } = format.measure(edit.value)!;
+    const head: RecordHead = {
+      type,
+      size,
+      contentBytes,
+      keyLength,
+      expiry: NO_EXPIRY,
+      unixMs: undefined,
+      hasFieldExpiries: false,
+    };
+    this.#flush().putRecord({ hash: hashOfName(name), name }, head, leaf);
+    this.#count(type, sizesOfRecord(head), NO_EXPIRY, 1);
+    return true;
   }
 
   /** Returns the directory, with all changes. */

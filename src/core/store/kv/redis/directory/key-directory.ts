@@ -25,6 +25,7 @@ import {
   typeOfRecord,
   writeRecord,
   type QueueType,
+  type RecordHead,
   type StoredEntry,
 } from './record.ts';
 
@@ -197,18 +198,23 @@ export class KeyDirectory {
   }
 
   put(entry: StoredEntry): void {
-    const row = this.#rowFor(entry, isQueueValue(entry.value));
     const content = smallContentOf(entry.name, entry.value);
-    const records = this.#records;
-    if (content === undefined) {
-      records.remove(row);
-      this.#setObject(row, entry);
+    if (content !== undefined) {
+      this.putRecord(entry, headOfEntry(entry, content), content.leaf);
       return;
     }
-    const head = headOfEntry(entry, content);
+    const row = this.#rowFor(entry, isQueueValue(entry.value));
+    this.#records.remove(row);
+    this.#setObject(row, entry);
+  }
+
+  /** Stores a key that fits a record. */
+  putRecord(key: Named, head: RecordHead, body: ByteString): void {
+    const row = this.#rowFor(key, isQueueType(head.type));
+    const records = this.#records;
     if (records.sizeOf(row) === 0) this.#setObject(row, undefined);
-    records.resize(row, bodyOffsetOf(head) + content.leaf.length);
-    writeRecord(records.slabOf(row), records.offsetOf(row), head, entry.name, content.leaf);
+    records.resize(row, bodyOffsetOf(head) + body.length);
+    writeRecord(records.slabOf(row), records.offsetOf(row), head, key.name, body);
   }
 
   /** Copies a key from another directory. This one must not have the key. */
