@@ -2,7 +2,7 @@
 
 import type { Selection } from '../../../core/store/kv/redis/replacement.ts';
 import type { KeyPlace } from '../../redis/key-readers/index.ts';
-import { placeOf, type ImportData } from './import-data.ts';
+import { placeOf, type ImportData, type ImportItem } from './import-data.ts';
 
 export interface Narrowing extends Selection {
   /** Further keys that must stay as they are. */
@@ -20,10 +20,13 @@ export function narrow(data: ImportData, by: Narrowing): ImportData {
   function* selected(...lists: Iterable<KeyPlace>[]): Generator<KeyPlace, void> {
     for (const list of lists) for (const place of list) if (isSelected(place)) yield place;
   }
-  let keyCount = 0;
-  for (const place of data.keys()) keyCount += Number(isSelected(place));
+  async function* selectedRuns(): AsyncGenerator<readonly ImportItem[], void> {
+    for await (const run of data.read()) yield run.filter((item) => isSelected(placeOf(item)));
+  }
   const { format, isStore, isSaved, work, duplicateCount, obstacleCount, hasChanged } = data;
   const isNarrower = databases.length < data.scope.databases.length || prefix !== data.scope.prefix;
+  let keyCount = isNarrower ? 0 : data.keyCount;
+  if (isNarrower) for (const place of data.keys()) keyCount += Number(isSelected(place));
   return {
     format,
     scope: { databases, prefix, isNativeOnly: data.scope.isNativeOnly || by.isNativeOnly },
@@ -35,10 +38,8 @@ export function narrow(data: ImportData, by: Narrowing): ImportData {
     obstacleCount,
     libraries: data.libraries,
     libraryOwners: data.libraryOwners,
-    async *read() {
-      for await (const run of data.read()) yield run.filter((item) => isSelected(placeOf(item)));
-    },
-    keys: () => selected(data.keys()),
+    read: () => (isNarrower ? selectedRuns() : data.read()),
+    keys: () => (isNarrower ? selected(data.keys()) : data.keys()),
     skippedKeys: () => selected(data.skippedKeys(), by.keptKeys ?? []),
     hasChanged: hasChanged && (() => hasChanged(isNarrower ? isSelected : undefined)),
     close: () => data.close(),

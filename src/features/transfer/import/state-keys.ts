@@ -41,7 +41,7 @@ export interface Flushed {
 const NO_TIMES: Times = { ttlMs: undefined };
 
 export class StateKeys implements ImportSource {
-  readonly databases = ALL_DATABASES;
+  readonly databases: readonly number[];
   readonly checkedShare = undefined;
   /** These four describe the latest call of `read`. */
   ageing = NO_AGEING;
@@ -60,6 +60,7 @@ export class StateKeys implements ImportSource {
    * left in the state. Closing the source closes the state.
    */
   constructor(state: StateSource, wallMs: number | undefined, flushed?: Flushed) {
+    this.databases = ALL_DATABASES.filter((db) => flushed?.databases.includes(db) ?? true);
     this.#flushed = flushed;
     this.#state = state;
     this.#wallMs = wallMs;

@@ -6,7 +6,6 @@ import { bytesOfText, type ByteString } from '../../../core/base/codec/byte-stri
 import type { KvStateMachine } from '../../../core/store/kv/kv-state-machine.ts';
 import { timeLeftMs } from '../../../core/store/kv/model/expiry.ts';
 import { MAX_REDIS_KEY_BYTES } from '../../../core/store/kv/model/format-constants.ts';
-import type { CollectionType } from '../../../core/store/kv/redis/model/effect.ts';
 import { isCollection } from '../../../core/store/kv/redis/model/values.ts';
 import { nativeKeyOf } from '../../../core/store/kv/redis/native-keys.ts';
 import {
@@ -43,35 +42,36 @@ export function ttlIn({ store, nowMs }: State, db: number, key: ByteString): num
 /** The answers depend only on the state, and not on the time, so a repeated command finds the same jobs. */
 export function keysOfState(state: State, db: number): JobKeys {
   const database = state.store.redis.database(db);
-  const names = new Map<CollectionType, ByteString[]>();
-  for (const key of database.page(0, Infinity).items) {
-    const { value } = database.get(key)!;
-    if (isCollection(value)) names.getOrInsert(value.type, []).push(key);
-  }
-  const namesOf = (type: CollectionType): ByteString[] => names.get(type) ?? [];
+  const names = database.page(0, Infinity).items;
   return {
     db,
     candidates: promising(() =>
-      QUEUE_TYPES.flatMap((type) => namesOf(type).map((key) => ({ key, type }))),
+      database.queuePage(0, Infinity).items.map(({ key, type }) => ({ key, type })),
     ),
     has: promising((...keys) => keys.some((key) => hasKey(state, db, key))),
-    namesOf,
+    namesOf: (type, isWanted) =>
+      names.filter(isWanted).filter((key) => {
+        const { value } = database.get(key)!;
+        return isCollection(value) && value.type === type;
+      }),
     isPortable: promising((key) => {
       const value = database.get(key)?.value;
       return isCollection(value)
         ? value.type === 'hash' && value.size <= MAX_PORTABLE_FIELDS
         : (stringIn(state, db, key) ?? '').length <= MAX_PORTABLE_BYTES;
     }),
-    scan: () => scanState(state, db),
+    scan: () => scanState(state, db, names),
     ...stateKeys(state, db, (read) => Promise.resolve(read())),
   };
 }
 
+/** `redisNames` are the names of all keys that are not native. */
 export async function* scanState(
   { store }: State,
   db: number,
+  redisNames = store.redis.database(db).page(0, Infinity).items,
 ): AsyncGenerator<readonly ByteString[]> {
-  yield store.redis.database(db).page(0, Infinity).items;
+  yield redisNames;
   if (db !== 0) return;
   let fromRow = 0;
   do {

@@ -57,8 +57,11 @@ export interface JobKeys extends KeyReader {
   readonly candidates: () => Promise<readonly Candidate[]>;
   /** Whether any of the keys exists. */
   readonly has: (...keys: readonly ByteString[]) => Promise<boolean>;
-  /** Returns the keys of a type. The cluster's reader omits them, because a scan takes long. */
-  readonly namesOf: (type: 'hash' | 'set') => readonly ByteString[];
+  /** Returns the wanted keys of a type. The cluster's reader omits them, because a scan takes long. */
+  readonly namesOf: (
+    type: 'hash' | 'set',
+    isWanted: (key: ByteString) => boolean,
+  ) => readonly ByteString[];
   /** Whether the key is missing, or is a string or a hash that is small enough to be written with a job. */
   readonly isPortable: (key: ByteString) => Promise<boolean>;
   /** Yields the names of all keys in pages. */

@@ -59,7 +59,7 @@ async function inspect({ queue, store, id }: StoredJob, keys: JobKeys): Promise<
 /** RQ registers the key of each queue. A queue whose only job a worker has just popped has no other trace. */
 async function findEmptied(keys: JobKeys): Promise<string[]> {
   const emptied: string[] = [];
-  for (const set of keys.namesOf('set').filter((key) => key.endsWith(':queues')))
+  for (const set of keys.namesOf('set', (key) => key.endsWith(':queues')))
     for (const key of await keys.members(set))
       if (key.includes(':queue:') && !(await keys.has(key))) emptied.push(key);
   return emptied;
@@ -75,9 +75,9 @@ async function findTaken(
   const store = queue.stores.find(({ state }) => state === 'running')!;
   const knownIds = new Set(known.map(({ id }) => id));
   const taken: StoredJob[] = [];
-  for (const key of keys.namesOf('hash')) {
+  for (const key of keys.namesOf('hash', (name) => name.startsWith(prefix))) {
     const id = key.slice(prefix.length);
-    if (!key.startsWith(prefix) || knownIds.has(id)) continue;
+    if (knownIds.has(id)) continue;
     const [status, origin] = await keys.fields(key, ['status', 'origin']);
     if (status === 'queued' && queue.name === `${prefixOf(queue)}queue:${origin}`)
       taken.push({ db: keys.db, queue, store, element: id, score: undefined, id });

@@ -39,7 +39,7 @@ export function lastAnswerOf(result: UnitResult): Answer {
 
 /** Parses one complete reply that omnikv's leader has encoded. */
 export function parseAnswer(bytes: ByteString): Answer {
-  return new AnswerParser().add(bytes)[0]!;
+  return bytes === '+OK\r\n' ? 'OK' : new AnswerParser().add(bytes)[0]!;
 }
 
 /** Parses replies from chunks that may end anywhere. */
