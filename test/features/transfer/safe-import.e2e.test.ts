@@ -84,6 +84,7 @@ describe.skipIf(!HAS_REDIS)('a Redis', () => {
     for (const words of [[redis.url], [`${redis.url}/0`], [redis.url, '--replace', '--yes']])
       expect((await cluster.json('import', ...words)).error?.code).toBe('OMNIKV_SOURCE_CHANGED');
     await cluster.ok('import', redis.url, '--dry-run');
+    await cluster.ok('import', redis.url, '--replace', '--dry-run');
     expect(await keys()).toEqual([]);
     await cluster.ok('import', redis.url, '--allow-changes');
     expect(await keys()).toEqual(['jobs', 'plan']);
