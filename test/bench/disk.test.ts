@@ -1,20 +1,16 @@
 /** Preallocated space counts as allocated, but not as used. */
 
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
 import { diskUseOf } from '../../bench/load/disk.ts';
+import { testDirectory } from '../support/temporary-directory.ts';
 
 let directory: string;
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'omnikv-disk-'));
-});
-
-afterEach(async () => {
-  await rm(directory, { recursive: true });
+beforeEach(() => {
+  directory = testDirectory();
 });
 
 it('counts a file as used up to its last byte that is not zero', async () => {

@@ -1,9 +1,8 @@
 /** The I/O of the partition benchmark: the links file, the shared history and etcd's proxy. */
 
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
@@ -13,6 +12,7 @@ import { renumbered, SharedHistory } from '../../bench/partitions/shared-history
 import { freePorts } from '../../bench/ports.ts';
 import { parseLinksFile } from '../../src/core/config/links-file.ts';
 import { CUT, NO_FAULT } from '../../src/core/store/wire/link-fault.ts';
+import { testDirectory } from '../support/temporary-directory.ts';
 
 it('writes the links file as the nodes read it', () => {
   const text = linksFileOf([
@@ -32,8 +32,7 @@ it('parses a ballot into numbers, the most significant first', () => {
 });
 
 it('gives two clients in one history different ids, callers and timestamps', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const path = join(directory, 'history');
   const history = new SharedHistory(path, 2);
   const recordings = [history.recording(0), history.recording(1)];

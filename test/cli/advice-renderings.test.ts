@@ -4,10 +4,9 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import {
   again,
@@ -19,9 +18,9 @@ import {
   type Audience,
 } from '../../src/core/base/advice/index.ts';
 import { AWKWARD_VALUES, parseCommand, typed } from '../support/real-parser.ts';
+import { suiteDirectory } from '../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'omnikv-advice-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 /**
  * The stand-ins are functions, and no program is on the PATH, so an unknown word fails.

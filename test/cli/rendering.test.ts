@@ -7,10 +7,9 @@ import { SHELL } from '../../src/core/base/advice/index.ts';
 import { findingsOf } from '../../src/features/monitor/findings/findings.ts';
 import { statusToJson } from '../../src/features/monitor/findings/status-json.ts';
 import type { ClusterStatus, NodeView } from '../../src/core/admin/index.ts';
-import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { decidedIdxOf, gatherLog } from '../../src/cli/views/log-contents.ts';
 import { LogTail } from '../../src/cli/views/log-tail.ts';
 import { runStep } from '../../src/cli/terminal/progress.ts';
@@ -27,6 +26,7 @@ import { toFailure } from '../../src/core/node/server/fatal.ts';
 import { ioError } from '../../src/core/log/storage/format/storage-errors.ts';
 import { labStatus, type Lab } from '../support/lab-status.ts';
 import { memoryOutput } from '../support/memory-output.ts';
+import { suiteDirectory } from '../support/temporary-directory.ts';
 
 function node(pid: number, change: Partial<NodeView> = {}): NodeView {
   return {
@@ -238,13 +238,7 @@ describe('progress', () => {
 });
 
 describe('logs', () => {
-  let directory: string;
-  beforeAll(() => {
-    directory = mkdtempSync(join(tmpdir(), 'omnikv-tail-'));
-  });
-  afterAll(() => {
-    rmSync(directory, { recursive: true });
-  });
+  const directory = suiteDirectory();
 
   it('are read from the end, followed, and followed over a rotation', () => {
     const path = join(directory, 'node1.log');

@@ -1,14 +1,13 @@
 /** `omnikv check` on files and standard input: verdicts, exit statuses and invalid files. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { HISTORY_HEADER } from '../../src/lab/checker/index.ts';
 import { envelopeOf, runCli, type CliResult } from '../support/cli.ts';
+import { suiteDirectory } from '../support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-check-'));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = suiteDirectory();
 
 const put = (value: number) => ({
   operation: { kind: 'put', key: 'x', value: { kind: 'u64', value: String(value) } },

@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import {
   forgetResults,
@@ -9,16 +8,16 @@ import {
   keptResults,
   recordResults,
 } from '../../scripts/release/kept-results.js';
+import { testDirectory } from '../support/temporary-directory.ts';
 
 const [a, b] = ['a', 'b'].map((file) => ({ file, failures: [] }));
 let root;
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-results-'));
+  root = testDirectory();
   mkdirSync(join(root, 'scripts/release/results'), { recursive: true });
   writeFileSync(join(root, 'scripts/release/results/lab.json'), JSON.stringify({ a, b }));
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
 describe('the committed results of a part', () => {
   it('count in a clone that has not run that part', () => {

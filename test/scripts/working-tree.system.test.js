@@ -1,8 +1,7 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execaSync } from 'execa';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
 import {
   isUnchangedSinceRelease,
@@ -10,6 +9,7 @@ import {
   recordTree,
   sourceCommitsAfter,
 } from '../../scripts/release/working-tree.js';
+import { testDirectory } from '../support/temporary-directory.ts';
 
 let cwd;
 const write = (name, text) => writeFileSync(join(cwd, name), text);
@@ -23,7 +23,7 @@ const commit = () => {
 };
 
 beforeEach(() => {
-  cwd = mkdtempSync(join(tmpdir(), 'omnikv-tree-'));
+  cwd = testDirectory();
   git('init');
   write('.gitignore', 'ignored\n');
   write('package.json', '{ "version": "2.0.0" }');
@@ -31,7 +31,6 @@ beforeEach(() => {
   write('moved', 'the same text');
   commit();
 });
-afterEach(() => rmSync(cwd, { recursive: true }));
 
 it.each([
   ['an uncommitted edit', () => write('edited', 'new')],

@@ -1,18 +1,17 @@
 /** A file with a secret means the same however an editor or a shell on Windows has saved it. */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { readFlagText } from '../../../src/cli/operations/read-input.ts';
 import { readToken } from '../../../src/cli/operations/read-token.ts';
 import { readBackupAccess } from '../../../src/features/backup/archive/backup-access.ts';
 import { createKeyFile, readKeyFile } from '../../../src/features/backup/object-store/key-file.ts';
+import { suiteDirectory } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'omnikv-secret-files-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 function fileWith(bytes: Buffer): string {
   writeFileSync(join(root, 'secret'), bytes, { mode: 0o600 });

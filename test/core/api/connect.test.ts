@@ -2,7 +2,7 @@
  * Where `connect` looks for the cluster: `dir`, then OMNIKV_DIR. These tests need no running node.
  */
 
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -11,11 +11,12 @@ import { connect, type ConnectOptions } from '../../../src/client.ts';
 import { initCluster } from '../../../src/core/cluster/index.ts';
 import * as library from '../../../src/index.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { testDirectory } from '../../support/temporary-directory.ts';
 
 let root: string;
 
 beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-connect-'));
+  root = testDirectory();
   const environment = { temporaryDirectory: tmpdir() };
   for (const name of ['one', 'two']) {
     const directory = join(root, name);
@@ -32,7 +33,6 @@ beforeEach(async () => {
 
 afterEach(() => {
   vi.unstubAllEnvs();
-  rmSync(root, { recursive: true, force: true });
 });
 
 /** The error message of a call to stopped nodes, which names the socket. */

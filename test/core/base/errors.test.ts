@@ -3,14 +3,13 @@
  * under Jest, and those from another copy of the package.
  */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 
 import { PersistentStorage, type EntryCodec } from '../../../src/index.ts';
 import { systemError } from '../../../src/core/base/system-error.ts';
+import { testDirectory } from '../../support/temporary-directory.ts';
 
 function foreignError(message: string, code: string): Error {
   const error = runInNewContext('new Error(message)', { message }) as Error;
@@ -28,7 +27,7 @@ describe('an error that is not an instance of our classes', () => {
   });
 
   it('keeps its id if it comes from another copy of the package', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'omnikv-errors-'));
+    const directory = testDirectory();
     const refusal = foreignError('an entry has a name', 'OMNIKV_INVALID_ENTRY');
     const codec: EntryCodec<string> = {
       encode() {
@@ -42,7 +41,6 @@ describe('an error that is not an instance of our classes', () => {
       expect(submit).toThrow(refusal);
     } finally {
       await storage.close();
-      rmSync(directory, { recursive: true });
     }
   });
 });

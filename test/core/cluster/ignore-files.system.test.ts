@@ -5,15 +5,12 @@ import {
   appendFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
@@ -32,10 +29,10 @@ import { stagedLayout } from '../../../src/features/backup/rescue/rescue-swap.ts
 import { TempCluster } from '../../support/temp-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 import { placeAt } from '../../../src/core/cluster/directory/find-cluster.ts';
+import { testDirectory } from '../../support/temporary-directory.ts';
 
 function project(files: Readonly<Record<string, string>>) {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-ignore-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), text);

@@ -1,9 +1,8 @@
 /** The files of a cluster directory: what init renders, what a node reads from it. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { readClusterConfig } from '../../../src/core/config/cluster-config.ts';
 import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
@@ -14,19 +13,16 @@ import type { PlacementFlags } from '../../../src/core/config/placement.ts';
 import { renderClusterFile, renderNodeFile } from '../../../src/core/config/templates.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { testDirectory } from '../../support/temporary-directory.ts';
 
 const features = CLUSTER_FEATURES;
 let directory: string;
 let layout: ClusterLayout;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-node-config-'));
+  directory = testDirectory();
   mkdirSync(join(directory, 'config'));
   layout = new ClusterLayout({ directory, fileSystem });
-});
-
-afterEach(() => {
-  rmSync(directory, { recursive: true });
 });
 
 function writeNode(text: string): void {

@@ -1,25 +1,24 @@
 /** Writers that meet in one directory never replace or remove each other's files. */
 
-import fs, { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
 import { MAX_UNSYNCED_BYTES } from '../../../src/core/files/synced-file.ts';
 import { writeOutput } from '../../../src/core/files/output.ts';
+import { testDirectory } from '../../support/temporary-directory.ts';
 
 let root: string;
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-output-'));
+  root = testDirectory();
 });
 
 afterEach(() => {
   vi.restoreAllMocks();
   syncBuiltinESMExports();
-  rmSync(root, { recursive: true });
 });
 
 /** Writes `text` to the file `name`, and runs `meanwhile` while the file is unfinished. */

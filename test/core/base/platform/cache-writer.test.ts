@@ -1,7 +1,6 @@
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import {
   encodeAddressesFile,
@@ -11,19 +10,14 @@ import { silentLogger } from '../../../../src/core/base/platform/node/file-logge
 import { nodeAsyncFiles } from '../../../../src/core/base/platform/node/node-async-files.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { CacheWriter } from '../../../../src/core/base/platform/cache-writer.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const rosterAt = (idx: number) => ({ idx, lastPid: 3, nodes: [] });
 const failureEvent = 'addresses-not-saved';
 
-function newDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-addresses-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
-
 describe('the writer of addresses.json (R8)', () => {
   it('saves the latest roster privately, and skips those that came during a write', async () => {
-    const directory = newDirectory();
+    const directory = testDirectory();
     const path = join(directory, 'addresses.json');
     writeFileSync(`${path}.tmp`, 'left by a crash');
     const replace = vi.fn(nodeAsyncFiles.replace.bind(nodeAsyncFiles));
@@ -45,7 +39,7 @@ describe('the writer of addresses.json (R8)', () => {
 
   it('only logs a failure', async () => {
     const warn = vi.fn();
-    const path = join(newDirectory(), 'gone', 'addresses.json');
+    const path = join(testDirectory(), 'gone', 'addresses.json');
     const logger = { ...silentLogger, warn };
     const writer = new CacheWriter({ files: nodeAsyncFiles, path, logger, failureEvent });
     writer.save(encodeAddressesFile(rosterAt(1)));

@@ -2,24 +2,20 @@
  * The real file system behind the port: modes, exclusivity, positions, errors with their errno.
  */
 
-import { chmodSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { chmodSync, existsSync, statSync, writeFileSync } from 'node:fs';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import {
   freeBytesOf,
   nodeFileSystem as fileSystem,
 } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { writeFully, writeFullySync } from '../../../../src/core/base/platform/node/write-fully.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 let directory: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(`${tmpdir()}/omnikv-fs-`);
-});
-
-afterEach(() => {
-  rmSync(directory, { recursive: true });
+  directory = testDirectory();
 });
 
 type Start = (done: (error: Error | undefined) => void) => void;

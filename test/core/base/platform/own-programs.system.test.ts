@@ -1,16 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import {
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 
 import { packagePath } from '../../../../src/core/base/package-path.ts';
 import { systemError } from '../../../../src/core/base/system-error.ts';
@@ -20,10 +11,10 @@ import {
   EXEC_PROGRAM,
   findPackageLink,
 } from '../../../../src/core/base/platform/programs/own-programs.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
-const directory = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-programs-')));
+const directory = suiteDirectory();
 const at = (path: string) => join(directory, path);
-afterAll(() => rmSync(directory, { recursive: true }));
 
 function script(name: string, text: string): string {
   writeFileSync(at(name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });

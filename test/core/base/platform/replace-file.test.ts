@@ -1,14 +1,14 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { replaceFileAsync } from '../../../../src/core/base/platform/node/node-async-files.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { replaceFile } from '../../../../src/core/base/platform/replace-file.ts';
 import { crashStates, worstCase } from '../../../support/crash-states.ts';
 import { MemoryFileSystem } from '../../../support/memory-file-system.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const [OLD, NEW] = ['old'.repeat(300), 'new'.repeat(300)];
 
@@ -44,8 +44,7 @@ it('the temporary file of a crashed writer is no obstacle', () => {
 });
 
 it('a replacement that fails leaves no temporary file', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-replace-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const path = join(directory, 'taken');
   mkdirSync(path);
   expect(() => replaceFile(nodeFileSystem, path, NEW)).toThrow('EISDIR');

@@ -1,20 +1,19 @@
 /** A command on an empty host finds the installed unit, so that its advice names systemd. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { installedUnitAudience } from '../../../../src/core/base/platform/supervisor.ts';
 import { ROOT } from '../../../style/sources.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const UNIT = readFileSync(join(ROOT, 'deploy/omnikv.service'), 'utf8');
 const COPIED = 'etc/systemd/system/omnikv.service';
 const PACKAGED = 'usr/lib/systemd/system/omnikv.service';
 
 function audienceWith(files: Readonly<Record<string, string>>) {
-  const root = mkdtempSync(join(tmpdir(), 'omnikv-root-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = testDirectory();
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);

@@ -1,13 +1,13 @@
 /** OmniPaxosConfig as a program uses it: the constructor, both TOML layouts, what is refused. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { OmniPaxosConfig } from '../../../../src/omnipaxos-config.ts';
 import type { OmniPaxosConfigOptions } from '../../../../src/core/log/config/config-options.ts';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const FLAT = `configuration_id = 1
 pid = 2
@@ -35,11 +35,7 @@ const fieldsOf = (config: OmniPaxosConfig): object => Object.assign({}, config);
 let directory: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-config-'));
-});
-
-afterEach(() => {
-  rmSync(directory, { recursive: true });
+  directory = testDirectory();
 });
 
 function load(text: string): OmniPaxosConfig {

@@ -1,7 +1,5 @@
 /** A program may change any argument after the call, and any result, without changing the log. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -17,6 +15,7 @@ import {
   type Storage,
 } from '../../../../src/index.ts';
 import { asSent } from '../../../../src/core/log/library/wire-form.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { Servers } from './servers.ts';
 
 const BALLOT = Object.freeze({ configurationId: 1, n: 1, priority: 0, pid: 1 });
@@ -25,11 +24,10 @@ let directory: string;
 const opened: Storage<unknown>[] = [];
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-copies-'));
+  directory = testDirectory();
 });
 afterEach(async () => {
   for (const storage of opened.splice(0)) await storage.close();
-  rmSync(directory, { recursive: true });
 });
 
 async function onDisk<T>(codec?: EntryCodec<T>): Promise<PersistentStorage<T>> {

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
 import {
   LogOptions,
@@ -12,10 +11,10 @@ import {
   PersistentStorageConfig,
   type OmnikvError,
 } from '../../../../src/index.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 import { Network, THREE } from './network.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-options-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 const OPTIONS = { configurationId: 1, pid: 1, peers: [2, 3] };
 const build = (options: object) => new OmniPaxosConfig(OPTIONS).build(new MemoryStorage(), options);

@@ -1,18 +1,17 @@
 /** Z8: the diagnostic log of a server of the library. */
 
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MAX_NODE_LOG_BYTES } from '../../../../src/core/base/limits.ts';
 import { MemoryStorage, OmniPaxosConfig, type NodeLogger } from '../../../../src/index.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { Servers } from './servers.ts';
 
 let directory: string;
-beforeEach(() => void (directory = fs.mkdtempSync(join(tmpdir(), 'omnikv-server-log-'))));
+beforeEach(() => void (directory = testDirectory()));
 afterEach(() => {
   vi.restoreAllMocks();
-  fs.rmSync(directory, { recursive: true });
 });
 
 const at = (name: string) => join(directory, name);

@@ -5,8 +5,7 @@
  * README. The user supplies the network and time, which here are a list of messages and a counter.
  */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -20,6 +19,7 @@ import {
   type Storage,
 } from '../../../../src/index.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
 // "We begin by defining the type that we want our log entries to contain."
 interface KeyValue {
@@ -67,11 +67,7 @@ const pids = [1, 2, 3];
 const peersOf = (pid: number) => pids.filter((other) => other !== pid);
 const LARGEST = 2n ** 64n - 1n;
 
-let directory: string;
-beforeAll(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-tutorial-'));
-});
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = suiteDirectory();
 
 function memoryCluster(): Cluster {
   return new Map(

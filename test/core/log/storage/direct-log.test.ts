@@ -4,20 +4,19 @@
  */
 
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { PersistentStorage } from '../../../../src/core/log/library/library.ts';
 import { Prng } from '../../../../src/lab/simulator/base/prng.ts';
 import { bytesCodec } from '../../../../src/core/log/storage/index.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 import { until } from '../../../support/until.ts';
 import { readSnapshot, writeSnapshot } from '../../../support/write-snapshot.ts';
 import { sweep } from '../../../support/sweep.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-log-'));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = suiteDirectory();
 
 function named(entries: readonly Uint8Array[]): string[] {
   return entries.map(

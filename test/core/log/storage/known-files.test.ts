@@ -1,15 +1,14 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { cleanDirectory } from '../../../../src/core/log/storage/directory/data-directory.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 it('a node calls none of the files unknown that omnikv keeps in its data directory', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-known-files-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const layout = new ClusterLayout({ directory, fileSystem });
   const data = layout.nodeDataDirectory(1);
   const pathOf = (method: string) => {

@@ -1,16 +1,15 @@
 /** Nodes that start together may create the same parent of their data directories. */
 
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { makeMissingDirectories } from '../../../../src/core/log/storage/directory/data-directory.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 it('accepts and syncs a directory that another process has just created', () => {
-  const root = mkdtempSync(join(tmpdir(), 'omnikv-parent-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = testDirectory();
   const syncDirectory = vi.fn();
   const makeDirectory = (path: string) => {
     mkdirSync(path);

@@ -1,23 +1,18 @@
 /** The small files around a node: its run file and its failure report. */
 
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { parseFailureFile, parseRunFile } from '../../../../src/core/config/run-file.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { RunDirectory } from '../../../../src/core/node/server/run-directory.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 let directory = '';
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-files-'));
-});
-
-afterEach(() => {
-  rmSync(directory, { recursive: true, force: true });
+  directory = testDirectory();
 });
 
 describe('the run directory of a node', () => {

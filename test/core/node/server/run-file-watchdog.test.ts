@@ -1,16 +1,6 @@
 /** S12: how the watchdog handles files that vanish around a running node, check by check. */
 
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
@@ -19,6 +9,7 @@ import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform
 import { nodeScheduler as scheduler } from '../../../../src/core/base/platform/node/node-scheduler.ts';
 import { RunFileWatchdog } from '../../../../src/core/node/server/run-file-watchdog.ts';
 import { RunDirectory } from '../../../../src/core/node/server/run-directory.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { memoryLogger, type LogLine } from '../../transport/fixtures.ts';
 
 const workingDirectory = process.cwd();
@@ -31,7 +22,7 @@ let ends: string[];
 let listensAt: string;
 
 beforeEach(() => {
-  root = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-place-')));
+  root = testDirectory();
   const directory = join(root, 'lab');
   layout = new ClusterLayout({ directory, fileSystem });
   for (const path of [layout.configDirectory, layout.nodeDataDirectory(1), layout.runDirectory]) {
@@ -45,7 +36,6 @@ beforeEach(() => {
 afterEach(() => {
   watchdog.stop();
   process.chdir(workingDirectory);
-  rmSync(root, { recursive: true, force: true });
 });
 
 function make(): void {

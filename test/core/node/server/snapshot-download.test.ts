@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { downloadSnapshot } from '../../../../src/features/backup/snapshots/download-snapshot.ts';
@@ -14,6 +13,7 @@ import {
 import { SnapshotDownload } from '../../../../src/core/node/server/snapshot-download.ts';
 import { snapshotFile } from '../../../../src/core/log/storage/index.ts';
 import type { RequestOf } from '../../../../src/core/store/wire/requests.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { VirtualTime } from '../../client/virtual-time.ts';
 
 const SNAPSHOT_IDX = 7;
@@ -27,14 +27,13 @@ describe('downloading a snapshot', () => {
   let served: SnapshotDownload;
 
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
+    directory = testDirectory();
     path = snapshotFile(directory, SNAPSHOT_IDX);
     mkdirSync(dirname(path));
     served = new SnapshotDownload(directory, time);
   });
   afterEach(async () => {
     await served.close();
-    rmSync(directory, { recursive: true });
   });
 
   async function download(afterPiece: () => void): Promise<Buffer | undefined> {

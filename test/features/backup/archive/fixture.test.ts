@@ -1,7 +1,6 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import {
   archiveSource,
@@ -12,6 +11,7 @@ import {
 import type { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { crc32 } from '../../../../src/core/base/codec/checksum.ts';
 import { readKeyFile } from '../../../../src/features/backup/object-store/key-file.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { load } from '../snapshots/recorded-state.ts';
 import { restored, START_MS } from './archived-world.ts';
 
@@ -82,8 +82,7 @@ it('rejects the encrypted archive without its key', async () => {
 });
 
 it('rejects a later version instead of calling it damaged', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   cpSync(FIXTURE, directory, { recursive: true });
   const path = join(directory, '0000000000000003.end');
   const bytes = readFileSync(path);
@@ -128,8 +127,7 @@ it('reads an object that merges versions 2 and 3, and confirms only the times th
 
 it('follows the pointers to the archives of restored clusters, below and beside', async () => {
   const [second, third] = ['0123456789abcdef0123456789abcdef', 'fedcba9876543210fedcba9876543210'];
-  const root = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = testDirectory();
   cpSync(POINTERS, root, { recursive: true });
   for (const place of ['', second, third]) cpSync(FORMAT_3, join(root, place), { recursive: true });
   const choicesAt = async (location: string) => {

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { keyOf } from '../../../../src/features/backup/cli/key-file-flag.ts';
 import {
@@ -10,13 +9,13 @@ import {
   writeFileAt,
 } from '../../../../src/features/backup/object-store/index.ts';
 import { chunksOf, readAll } from '../../../../src/features/backup/object-store/store.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { KEY_STORIES } from './key-stories.ts';
 
 it.each(Object.entries(KEY_STORIES))('%s', (_, story) => story());
 
 it('warns of a source that is not encrypted although a key was given', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = testDirectory();
   await createKeyFile(join(root, 'key'));
   const warnings: string[] = [];
   const warn = (text: string): void => void warnings.push(text);

@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 import { readBackupConfig } from '../../../../src/features/backup/cluster/backup-config.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
@@ -10,10 +9,10 @@ import { storeFlags } from '../../../../src/features/backup/cluster/archiver-sup
 import type { Cluster } from '../../../../src/core/cluster/index.ts';
 import { variableChanges } from '../../../../src/features/backup/archive/backup-access.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 function directoryWith(settings: string): Cluster {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-settings-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const layout = new ClusterLayout({ directory, fileSystem });
   mkdirSync(layout.configDirectory);
   writeFileSync(layout.backupConfigFile, settings);

@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
@@ -14,10 +13,10 @@ import { MountGuard } from '../../../../src/features/backup/archive/mount-guard.
 import { DirectoryStore } from '../../../../src/features/backup/object-store/directory-store.ts';
 import type { ObjectStore } from '../../../../src/features/backup/object-store/store.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 function newLayout(): ClusterLayout {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-disks-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const layout = new ClusterLayout({ directory, fileSystem });
   mkdirSync(layout.configDirectory);
   return layout;

@@ -1,19 +1,18 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { KvStateMachine } from '../../../../src/core/store/kv/index.ts';
 import { archiveProblemOf } from '../../../../src/features/backup/admin/archive-health.ts';
 import { BackupWatch } from '../../../../src/features/backup/node/backup-watch.ts';
 import { Exposition } from '../../../../src/core/node/server/exposition.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { ARCHIVE_STORIES } from './archive-stories.ts';
 
 const HEALTHY = { keepFromIdx: 7, ageMs: 1_000, windowStartMs: 5_000, gapCount: 1 };
 
 function setUp(stampMs = 1_000, level = 6) {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const path = join(directory, 'backups.json');
   writeFileSync(path, '{"file":');
   const node = { nowMs: 1_000_000, keptFromIdx: 0 };

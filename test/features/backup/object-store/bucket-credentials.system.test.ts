@@ -1,16 +1,7 @@
 /** A profile's `credential_process`, and the renewal of credentials. */
 
-import {
-  appendFileSync,
-  chmodSync,
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
@@ -19,6 +10,7 @@ import { networkOptions } from '../../../../src/features/backup/object-store/buc
 import { openStore } from '../../../../src/features/backup/object-store/index.ts';
 import { listen, MockBucket } from '../../../support/mock-bucket.ts';
 import { useS3Endpoint } from '../../../support/s3-server.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const EXPIRATION = '2999-01-01T00:00:00Z';
 
@@ -26,14 +18,13 @@ let root: string;
 let bucket: MockBucket;
 
 beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-credentials-'));
+  root = testDirectory();
   bucket = new MockBucket({});
   useS3Endpoint(await bucket.start());
 });
 afterEach(() => {
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
-  rmSync(root, { recursive: true });
 });
 
 function useProgram(script: string): void {

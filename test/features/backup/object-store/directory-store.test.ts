@@ -1,9 +1,8 @@
 /** The order of the syncs is tested with its mutants, in test/bugbank/mutants/object-store.ts. */
 
-import fs, { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
@@ -13,18 +12,18 @@ import {
   writeFileAt,
 } from '../../../../src/features/backup/object-store/index.ts';
 import { chunksOf } from '../../../../src/features/backup/object-store/store.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { noise, testContract } from './contract.ts';
 
 let root: string;
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-store-'));
+  root = testDirectory();
 });
 
 afterEach(() => {
   vi.restoreAllMocks();
   syncBuiltinESMExports();
-  rmSync(root, { recursive: true });
 });
 
 const errno = (code: string) => Object.assign(new Error(code), { code, syscall: 'call' });

@@ -1,8 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateHybridIdentity } from 'age-encryption';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { backupSource } from '../../../../src/features/backup/snapshots/index.ts';
 import { saveBackup } from '../../../../src/features/backup/snapshots/save-backup.ts';
@@ -23,10 +22,10 @@ import {
   StoreError,
 } from '../../../../src/features/backup/object-store/store.ts';
 import { countingEntries, writeBackup } from '../../../support/state-files.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 import { noise } from './contract.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'omnikv-encryption-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 const publicKey = await createKeyFile(join(root, 'key'));
 await createKeyFile(join(root, 'other'));

@@ -7,11 +7,10 @@
  */
 
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { scrypt } from '../../../../src/features/redis/client/scrypt.ts';
 import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
@@ -30,6 +29,7 @@ import { parsePlan } from '../../../../src/features/transfer/import/replacement-
 import { encodeEffects } from '../../../core/store/kv/redis/redis-state.ts';
 import { valueOf } from '../../../core/store/wire/frames.ts';
 import { ROOT } from '../../../style/sources.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 import { load, logEntries, snapshotOf } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-6');
@@ -41,16 +41,14 @@ const REPLACED_PREFIX = 'replaced-prefix.backup';
 const STATE_FILES = [SNAPSHOT, BACKUP, REPLACED_ALL, REPLACED_PREFIX];
 const DEADLINE_MS = Date.parse('2100-01-01T00:00:00Z');
 
-let root: string;
+const root = suiteDirectory();
 beforeAll(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-level-6-'));
   cpSync(FIXTURE, root, { recursive: true });
   for (const name of [SEGMENT, ...STATE_FILES]) {
     writeFileSync(join(root, name), gunzipSync(readFileSync(join(root, `${name}.gz`))));
     rmSync(join(root, `${name}.gz`));
   }
 });
-afterAll(() => rmSync(root, { recursive: true }));
 
 async function stateOf(name: string): Promise<KvStateMachine> {
   const open = name === 'node1' ? nodeSource : backupSource;

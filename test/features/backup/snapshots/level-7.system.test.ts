@@ -6,19 +6,10 @@
  * rotation finished.
  */
 
-import {
-  chmodSync,
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { replicate } from '../../../../src/index.ts';
 import { AuthorityDirectory } from '../../../../src/features/hosts/certificates/authority-directory.ts';
@@ -51,6 +42,7 @@ import {
   type ZoneWatchOptions,
 } from '../../../../src/features/monitor/node/zone-watch.ts';
 import { backupSource, nodeSource } from '../../../../src/features/backup/snapshots/index.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 import { notes } from '../../machine/state/machines.ts';
 import { valueOf } from '../../../core/store/wire/frames.ts';
 import { ROOT } from '../../../style/sources.ts';
@@ -74,9 +66,8 @@ const NEW = {
 const SHOP = { serial: FIRST_IDX + 10, name: 'shop', role: 'writer', prefixes: ['shop/', 'cart/'] };
 const SWITCHED = { idx: FIRST_IDX + 24, name: 'switched', current: OLD, next: NEW };
 
-let root: string;
+const root = suiteDirectory();
 beforeAll(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-level-7-'));
   cpSync(join(ROOT, 'test/fixtures/level-7'), root, { recursive: true });
   for (const directory of DATA_DIRECTORIES) {
     const path = join(root, directory, SEGMENT);
@@ -84,7 +75,6 @@ beforeAll(() => {
     rmSync(`${path}.gz`);
   }
 });
-afterAll(() => rmSync(root, { recursive: true }));
 
 async function stateOf(name: string): Promise<KvStateMachine> {
   const open = name === 'node1' ? nodeSource : backupSource;

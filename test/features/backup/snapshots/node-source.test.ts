@@ -1,9 +1,8 @@
 /** A stopped node's data can be read without changing its directory. */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { nodeSource } from '../../../../src/features/backup/snapshots/index.ts';
 import type { StateSource } from '../../../../src/features/backup/snapshots/state-source.ts';
 import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
@@ -16,14 +15,14 @@ import {
   putEntry,
   writeNodeData,
 } from '../../../support/state-files.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 let root: string;
 let path: string;
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-node-'));
+  root = testDirectory();
   path = join(root, 'node1');
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
 const append = (fromIdx: number, entries: readonly Uint8Array[]) =>
   ({ kind: 'appendOnPrefix', fromIdx, entries }) as const;

@@ -1,19 +1,18 @@
 /** A backup is either read completely, or rejected with advice. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { sortRecords } from '../../../../src/features/transfer/import/sort-records.ts';
 import { readSnapshot } from '../../../../src/features/backup/snapshots/index.ts';
 import type { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { MAX_SCAN_LIMIT } from '../../../../src/core/base/limits.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { countingEntries, writeBackup } from '../../../support/state-files.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'omnikv-backup-'));
+const root = suiteDirectory();
 const file = join(root, 'backup');
-afterAll(() => rmSync(root, { recursive: true }));
 
 /** What is in the file, or the error. */
 function read(bytes: Uint8Array): unknown {

@@ -1,9 +1,8 @@
 /** The files that release 0.7.0 added to a cluster's directory keep their meaning. */
 
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { readBackupsFile } from '../../../../src/features/backup/cluster/backups-file.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
@@ -14,6 +13,7 @@ import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform
 import { completeSwap } from '../../../../src/features/backup/rescue/rescue-swap.ts';
 import { FormerCertificates } from '../../../../src/features/backup/succession/former-certificates.ts';
 import { ROOT } from '../../../style/sources.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const CLUSTER_ID = 'a'.repeat(32);
 const WALL_MS = 1_798_675_200_000;
@@ -43,8 +43,7 @@ it('former.pem has the certificates of two rotations', () => {
 });
 
 it('the marker of an interrupted rescue lets it complete', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const layout = new ClusterLayout({ directory, fileSystem });
   const old = ['config/node3.toml', 'data/node3/IDENTITY'];
   const staged = ['config/cluster.toml', 'data/node1/IDENTITY'];

@@ -1,16 +1,6 @@
 /** A restore creates a complete cluster from a state, or nothing. */
 
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
@@ -24,19 +14,19 @@ import { initCluster } from '../../../../src/core/cluster/index.ts';
 import { ROOT } from '../../../style/sources.ts';
 import { countingEntries, writeBackup } from '../../../support/state-files.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 let root: string;
 let directory: string;
 let source: StateSource;
 beforeEach(async () => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-restore-'));
+  root = testDirectory();
   directory = join(root, 'lab');
   writeBackup(join(root, 'backup'), countingEntries(6));
   source = await backupSource(join(root, 'backup'));
 });
 afterEach(() => {
   source.close();
-  rmSync(root, { recursive: true });
 });
 
 const NOW_MS = Date.UTC(2030, 0, 1);

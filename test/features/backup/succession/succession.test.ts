@@ -1,9 +1,8 @@
 /** When a node retires for a restored cluster, and when it must not (N34 to N36, D48). */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
@@ -16,6 +15,7 @@ import {
 import { Retirement } from '../../../../src/features/backup/succession/retirement.ts';
 import { Succession } from '../../../../src/features/backup/succession/succession.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { NEW, OLD, RESTORE_AGE_MS, SuccessionWorld } from './succession-world.ts';
 
 let world: SuccessionWorld;
@@ -141,8 +141,7 @@ describe('N64: both clusters name each other', () => {
 
 describe('a retired node', () => {
   function setUp() {
-    const directory = mkdtempSync(join(tmpdir(), 'omnikv-retired-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = testDirectory();
     const path = join(directory, 'successors.json');
     const layout = { successorsFile: () => path, nodeDataDirectory: () => directory };
     const files = { fileSystem: nodeFileSystem, layout };

@@ -1,16 +1,13 @@
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   renameSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { encodeAddressesFile } from '../../../../src/core/config/addresses-file.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
@@ -20,11 +17,11 @@ import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform
 import { deleteKeysIfLast } from '../../../../src/features/hosts/authority/removed-host.ts';
 import { toFailure } from '../../../../src/core/node/server/fatal.ts';
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 /** A directory with these nodes, of which node 2 learns that it was removed. */
 function host(...pids: number[]) {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-removed-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   const path = (name: string) => join(directory, name);
   const write = (name: string, content: string | Uint8Array) => {
     mkdirSync(dirname(path(name)), { recursive: true });

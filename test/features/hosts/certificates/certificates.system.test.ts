@@ -1,17 +1,8 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
-import {
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 
 import { identityOfCertificate } from '../../../../src/features/hosts/tls/certificate-fields.ts';
 import {
@@ -28,6 +19,7 @@ import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { listOwn } from '../../../../src/core/cluster/directory/own-files.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
 function keysOf(of: ClusterLayout): string[] {
   const own = listOwn(
@@ -38,7 +30,7 @@ function keysOf(of: ClusterLayout): string[] {
 }
 
 const clusterId = 'ab'.repeat(16);
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-certificates-'));
+const directory = suiteDirectory();
 const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
 
 beforeAll(async () => {
@@ -50,7 +42,6 @@ beforeAll(async () => {
     }),
   );
 });
-afterAll(() => rmSync(directory, { recursive: true }));
 
 describe('the key files of a cluster', () => {
   it('give each node a certificate of the one authority, which only the owner can read', () => {

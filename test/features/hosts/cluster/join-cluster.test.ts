@@ -1,23 +1,18 @@
 /** Only the key that redeemed an invitation can repeat the join, so it must not be lost. */
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { readdirSync } from 'node:fs';
+import { beforeEach, expect, it, vi } from 'vitest';
 
 import { joinCluster } from '../../../../src/features/hosts/cluster/join-cluster.ts';
 import { OmnikvError, type ErrorId } from '../../../../src/core/base/errors.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const invitation = `127.0.0.1:1,127.0.0.1:2/${'A'.repeat(32)}`;
 let directory: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-join-'));
-});
-
-afterEach(() => {
-  rmSync(directory, { recursive: true });
+  directory = testDirectory();
 });
 
 it.each<[ErrorId, ErrorId, number]>([

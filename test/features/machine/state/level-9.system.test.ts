@@ -1,28 +1,19 @@
 /** The directory of a machine at feature level 9 keeps opening, and its checksums keep their meaning. */
 
-import {
-  chmodSync,
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { replicate } from '../../../../src/index.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
 import type { AnyMachine } from '../../../../src/features/machine/state/machine.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { bankWith } from '../replica/verification-scenarios.ts';
 import { ROOT } from '../../../style/sources.ts';
 
 it('stops other code at a recorded state, opens with its own, and gives a new field its value', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'omnikv-level-9-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = testDirectory();
   const dir = join(root, 'machine');
   cpSync(join(ROOT, 'test/fixtures/level-9/machine'), dir, { recursive: true });
   chmodSync(join(dir, 'data'), 0o700);

@@ -1,22 +1,21 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import type { Cluster } from '../../../../src/core/cluster/index.ts';
 import { rereadGatewaySettings } from '../../../../src/features/redis/cluster/gateway-settings.ts';
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 let directory: string;
 let passwordFile: string;
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-settings-'));
+  directory = testDirectory();
   passwordFile = join(directory, 'password');
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 async function rereadPassword(): Promise<string | undefined> {
   const cluster = { fileSystem, layout: new ClusterLayout({ directory, fileSystem }) } as Cluster;

@@ -1,6 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
@@ -8,16 +6,16 @@ import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-fil
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
 import { GatewayWatch } from '../../../../src/features/redis/node/gateway-watch.ts';
 import { fileSink } from '../../../../src/features/redis/gateway/process/report-sinks.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const NOW_MS = 1_700_000_000_000;
 const REPORT = { state: 'ready', osPid: process.pid, atEpochMs: NOW_MS } as GatewayReport;
 
 function setUp() {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
+  const directory = testDirectory();
   const clock = vi.spyOn(Date, 'now').mockReturnValue(NOW_MS);
   onTestFinished(() => {
     clock.mockRestore();
-    rmSync(directory, { recursive: true });
   });
   const layout = new ClusterLayout({ directory, fileSystem: nodeFileSystem });
   mkdirSync(layout.runDirectory);

@@ -12,9 +12,8 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
 import {
   gatewaySettings,
@@ -22,6 +21,7 @@ import {
 } from '../../../../src/features/redis/cluster/gateway-settings.ts';
 import { SecretFiles } from '../../../../src/features/redis/gateway/process/secret-files.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 let directory: string;
 let file: string;
@@ -39,7 +39,7 @@ function publish(password: string): void {
 }
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-secret-'));
+  directory = testDirectory();
   file = join(directory, 'password');
   publish((current = 'one'));
   symlinkSync(join('data', 'password'), file);
@@ -53,7 +53,6 @@ beforeEach(() => {
     logger: { info: log, warn: log, error: log },
   });
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 it('follows every swap of a link in the path, and logs nothing while the file stays', async () => {
   await files.poll();

@@ -5,19 +5,19 @@
  * writes.
  */
 
-import fs, { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { FILL_BYTES } from '../../../../../src/core/base/limits.ts';
 import { NodeDirectFiles } from '../../../../../src/core/base/platform/linux/direct-files.ts';
 import type { LogFile } from '../../../../../src/core/base/platform/ports/index.ts';
 import { Prng } from '../../../../../src/lab/simulator/base/prng.ts';
 import { sweep } from '../../../../support/sweep.ts';
+import { suiteDirectory } from '../../../../support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-direct-'));
+const directory = suiteDirectory();
 let fileCount = 0;
 
 afterEach(() => {
@@ -25,7 +25,6 @@ afterEach(() => {
   vi.restoreAllMocks();
   syncBuiltinESMExports();
 });
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Returns a new path, and creates a file there if `contents` is given. */
 function newPath(contents?: Uint8Array): string {

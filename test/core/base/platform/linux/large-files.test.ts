@@ -5,25 +5,24 @@
  * access.
  */
 
-import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { NodeLargeFiles } from '../../../../../src/core/base/platform/linux/large-files.ts';
 import type { LargeFile, LargeFiles } from '../../../../../src/core/base/platform/ports/index.ts';
 import { Prng } from '../../../../../src/lab/simulator/base/prng.ts';
+import { suiteDirectory } from '../../../../support/temporary-directory.ts';
 import { ended } from '../../../../support/write-snapshot.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-large-'));
+const directory = suiteDirectory();
 let fileCount = 0;
 
 afterEach(() => {
   vi.restoreAllMocks();
   syncBuiltinESMExports();
 });
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 function newPath(contents = new Uint8Array(0)): string {
   const path = join(directory, String(fileCount++));

@@ -2,12 +2,12 @@
  * Conformance with the reference's configuration test: T5.
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { OmniPaxosConfig } from '../../../../../src/core/log/library/omnipaxos.ts';
 import { MemoryStorage } from '../../../../../src/core/log/storage/index.ts';
+import { suiteDirectory } from '../../../../support/temporary-directory.ts';
 
 const SILENT = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
 
@@ -42,11 +42,7 @@ leader_priority = 2
 flexible_quorum = { read_quorum_size = 4, write_quorum_size = 2 }
 `;
 
-let directory: string;
-beforeAll(() => {
-  directory = mkdtempSync(join(tmpdir(), 'omnikv-config-'));
-});
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = suiteDirectory();
 
 test.each([
   { layout: 'nested', toml: NESTED },
