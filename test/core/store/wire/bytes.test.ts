@@ -3,20 +3,12 @@
  * checksums.
  */
 
-import { crc32 as nativeCrc32 } from 'node:zlib';
-
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { ByteReader } from '../../../../src/core/store/wire/index.ts';
-import {
-  ByteWriter,
-  checkChecksum,
-  crc32,
-  crc32OfRange,
-  decodeAll,
-} from '../../../../src/core/store/wire/index.ts';
-import { bytes, text, u64, uint } from './arbitraries.ts';
+import { ByteWriter, decodeAll } from '../../../../src/core/store/wire/index.ts';
+import { text, u64, uint } from './arbitraries.ts';
 import { valueOf } from './frames.ts';
 
 function write(fill: (writer: ByteWriter) => void): Uint8Array {
@@ -96,22 +88,5 @@ describe('strings', () => {
     const encoded = write((writer) => writer.text('abcdef'));
     expect(decodeAll(encoded, (reader) => reader.text(5, 'text')).ok).toBe(false);
     expect(decodeAll(encoded.subarray(0, 4), (reader) => reader.text(10, 'text')).ok).toBe(false);
-  });
-});
-
-describe('checksums', () => {
-  it('D13: the self-test passes, and the known answer is right', () => {
-    checkChecksum();
-    expect(crc32(new Uint8Array(Buffer.from('123456789')))).toBe(0xcbf43926);
-  });
-
-  it('D13: any length, range and seed agree with zlib', async () => {
-    await fc.assert(
-      fc.property(bytes({ maxLength: 200 }), fc.nat(), fc.nat(0xffffffff), (data, at, seed) => {
-        const from = at % (data.length + 1);
-        expect(crc32(data, seed)).toBe(nativeCrc32(data, seed));
-        expect(crc32OfRange(data, from, data.length)).toBe(nativeCrc32(data.subarray(from)));
-      }),
-    );
   });
 });

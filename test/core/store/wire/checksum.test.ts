@@ -12,19 +12,22 @@ const loadChecksum = () => import('../../../../src/core/base/codec/checksum.ts')
 
 describe('the checksum', () => {
   it('passes its own check when it is loaded', async () => {
-    const { checkChecksum } = await loadChecksum();
+    const { checkChecksum, crc32 } = await loadChecksum();
     expect(() => {
       checkChecksum();
     }).not.toThrow();
+    expect(crc32(new Uint8Array(Buffer.from('123456789')))).toBe(0xcbf43926);
   });
 
   it('is the CRC-32 of zlib at every length and from every seed', async () => {
-    const { crc32 } = await loadChecksum();
+    const { crc32, crc32OfRange } = await loadChecksum();
     const seed = fc.integer({ min: 0, max: 0xffffffff });
     await fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 200 }), seed, (bytes, from) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), seed, fc.nat(), (bytes, from, at) => {
         expect(crc32(bytes, from)).toBe(zlibCrc32(bytes, from));
         expect(crc32(bytes)).toBe(zlibCrc32(bytes));
+        const start = at % (bytes.length + 1);
+        expect(crc32OfRange(bytes, start, bytes.length)).toBe(zlibCrc32(bytes.subarray(start)));
       }),
     );
   });
@@ -46,18 +49,17 @@ describe('the checksum', () => {
     );
   });
 
-  it('of a range depends only on that range', async () => {
-    const { crc32OfRange } = await loadChecksum();
-    const bytes = Uint8Array.from({ length: 300 }, (_, at) => (at * 31) & 0xff);
-    for (const [from, to] of [
-      [0, 0],
-      [3, 20],
-      [3, 67],
-      [3, 68],
-      [10, 300],
-    ] as const) {
-      expect(crc32OfRange(bytes, from, to)).toBe(zlibCrc32(bytes.subarray(from, to)));
-      expect(crc32OfRange(bytes, from, to, 7)).toBe(zlibCrc32(bytes.subarray(from, to), 7));
+  it('of every length and range depends only on that range', async () => {
+    const { crc32, crc32OfRange } = await loadChecksum();
+    const bytes = Uint8Array.from({ length: 300 }, (_, at) => (at * 151 + 7) & 0xff);
+    for (let to = 0; to <= bytes.length; to++) {
+      for (const from of [0, Math.min(3, to), to >> 1]) {
+        const range = bytes.subarray(from, to);
+        for (const seed of [undefined, 1, 0xcbf43926]) {
+          expect(crc32(range, seed)).toBe(zlibCrc32(range, seed));
+          expect(crc32OfRange(bytes, from, to, seed)).toBe(zlibCrc32(range, seed));
+        }
+      }
     }
   });
 });

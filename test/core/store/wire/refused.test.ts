@@ -3,10 +3,8 @@
  * boundaries.
  */
 
-import { crc32 as nativeCrc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 
-import { crc32, crc32OfRange } from '../../../../src/core/base/codec/checksum.ts';
 import { decodeCommand, encodeClientRequest } from '../../../../src/core/store/wire/index.ts';
 import { encodePeerMessage } from '../../../../src/core/log/wire/peer-codec.ts';
 import { utf8ByteLength } from '../../../../src/core/base/text.ts';
@@ -70,19 +68,6 @@ describe('UTF-8', () => {
       expect(readUtf8(Uint8Array.from(bytes), 0, bytes.length)).toBeUndefined();
     },
   );
-});
-
-it('D13: is the CRC-32 of zlib for every length, range and seed', () => {
-  const bytes = Uint8Array.from({ length: 140 }, (_, i) => (i * 151 + 7) & 0xff);
-  for (let length = 0; length <= bytes.length; length++) {
-    const part = bytes.subarray(0, length);
-    for (const seed of [0, 1, 0xcbf43926]) {
-      expect(crc32(part, seed)).toBe(nativeCrc32(part, seed));
-      const from = length >> 1;
-      const range = bytes.subarray(from, length);
-      expect(crc32OfRange(bytes, from, length, seed)).toBe(nativeCrc32(range, seed));
-    }
-  }
 });
 
 it('gives each frame its own bytes, so that a later one never overwrites an earlier one', () => {

@@ -114,14 +114,6 @@ describe('L1, R2: at most 8 MiB of entries are undecided', () => {
     expect(() => node.append('c')).toThrow(code('OMNIKV_OVERLOADED'));
   });
 
-  test('forwarded proposals count, and are dropped above the limit', () => {
-    const node = new StepNode({ sizeOf: () => 3 * MiB });
-    const n = node.leadAndBeReady();
-    node.receive(1, { kind: 'proposalForward', entries: ['a', 'b', 'c'] });
-    node.receiveAllAccepted(1, n).tick(5);
-    expect(node.log).toEqual(['a', 'b']);
-  });
-
   test('waiting proposals count together with the undecided entries', () => {
     const node = new StepNode({
       sizeOf: () => 3 * MiB,

@@ -113,7 +113,7 @@ describe('H14: proposals that wait', () => {
     const node = new StepNode({ sizeOf: () => 3 * MiB });
     const n = node.leadAndBeReady();
     node.receive(1, { kind: 'proposalForward', entries: ['a', 'b', 'c'] });
-    node.receiveAllAccepted(1, n).tick(2);
+    node.receiveAllAccepted(1, n).tick(5);
     expect(node.log).toEqual(['a', 'b']);
   });
 });
