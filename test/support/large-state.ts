@@ -4,8 +4,8 @@ import { KvStateMachine } from '../../src/core/store/kv/kv-state-machine.ts';
 import type { Value } from '../../src/core/store/kv/model/value.ts';
 import type { Operation } from '../../src/core/store/kv/operations/index.ts';
 import { SnapshotEncoder } from '../../src/core/store/wire/snapshot-codec.ts';
+import { chunksOf } from './snapshot-chunks.ts';
 
-export const HEAD = { clusterId: '0123456789abcdef0123456789abcdef', loggedBytes: 7 };
 const KEY_COUNT = 9_001;
 
 export function largeState(): KvStateMachine {
@@ -35,10 +35,5 @@ function operationAt(idx: number): Operation {
 export function snapshotOf(state: KvStateMachine): { file: Uint8Array; digest: number } {
   const frozen = state.freeze();
   const encoder = new SnapshotEncoder(frozen.snapshotIdx);
-  const chunks: Uint8Array[] = [];
-  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-    chunks.push(encoder.encode(part.kind === 'head' ? { ...part, ...HEAD } : part).slice());
-  }
-  frozen.thaw();
-  return { file: Buffer.concat([...chunks, encoder.end()]), digest: encoder.digest };
+  return { file: Buffer.concat(chunksOf(frozen, { encoder })), digest: encoder.digest };
 }

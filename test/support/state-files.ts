@@ -12,8 +12,8 @@ import { nodeRandom } from '../../src/core/base/platform/node/node-random.ts';
 import { nodeScheduler } from '../../src/core/base/platform/node/node-scheduler.ts';
 import { bytesCodec, PersistentStorage } from '../../src/core/log/storage/index.ts';
 import { decodeCommand, encodeCommand } from '../../src/core/store/kv/operations/command-codec.ts';
-import { SnapshotEncoder } from '../../src/core/store/wire/snapshot-codec.ts';
 import { nonceOf } from '../core/store/kv/arbitraries.ts';
+import { chunksOf } from './snapshot-chunks.ts';
 import { writeSnapshot } from './write-snapshot.ts';
 
 export const CLUSTER_ID = '00112233445566778899aabbccddeeff';
@@ -42,14 +42,7 @@ export function stateChunks(entries: readonly Uint8Array[]): Uint8Array[] {
     if (!command.ok) throw new Error(command.error.reason);
     stateMachine.apply(stateMachine.appliedIdx, command.value);
   }
-  const encoder = new SnapshotEncoder(entries.length);
-  const frozen = stateMachine.freeze();
-  const chunks: Uint8Array[] = [];
-  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-    const own = { clusterId: CLUSTER_ID, loggedBytes: 0 };
-    chunks.push(encoder.encode(part.kind === 'head' ? { ...part, ...own } : part).slice());
-  }
-  return [...chunks, encoder.end()];
+  return chunksOf(stateMachine.freeze(), { head: { clusterId: CLUSTER_ID, loggedBytes: 0 } });
 }
 
 export function writeBackup(path: string, entries: readonly Uint8Array[]): Uint8Array {

@@ -3,23 +3,9 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Kv, Lock } from '../../../src/client.ts';
-import { kindOf, track, VirtualCluster, Wire } from './virtual-cluster.ts';
+import { kindOf, opened, track } from './virtual-cluster.ts';
 
 const SHORT = { ttlMs: 1_000 };
-
-function opened() {
-  const cluster = new VirtualCluster();
-  const wire = new Wire();
-  return {
-    cluster,
-    wire,
-    kv: cluster.connect(wire),
-    other: cluster.connect(),
-    until: <T>(call: Promise<T>) => cluster.until(call),
-    tickets: () => cluster.world.serving()!.stateMachine.store.listTickets('', 10_000),
-    disconnect: () => [1, 2, 3].forEach((pid) => wire.silent.add(pid)),
-  };
-}
 
 const aborted = ({ signal }: Lock) =>
   new Promise((resolve) => signal.addEventListener('abort', resolve));

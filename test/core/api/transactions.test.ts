@@ -4,18 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { ConditionFailedError, type Kv } from '../../../src/client.ts';
-import { VirtualCluster, Wire } from './virtual-cluster.ts';
-
-function opened() {
-  const cluster = new VirtualCluster();
-  const wire = new Wire();
-  return {
-    cluster,
-    wire,
-    kv: cluster.connect(wire),
-    until: <T>(call: Promise<T>) => cluster.until(call),
-  };
-}
+import { opened } from './virtual-cluster.ts';
 
 describe('expiry', () => {
   it('removes a key after its TTL, which touch restarts or removes', async () => {

@@ -204,6 +204,21 @@ export class VirtualCluster {
   }
 }
 
+/** A new cluster with two handles, of which `kv` uses `wire`. */
+export function opened(historySizes?: ChangeHistorySizes) {
+  const cluster = new VirtualCluster(historySizes);
+  const wire = new Wire();
+  return {
+    cluster,
+    wire,
+    kv: cluster.connect(wire),
+    other: cluster.connect(),
+    until: <T>(call: Promise<T>) => cluster.until(call),
+    tickets: () => cluster.world.serving()!.stateMachine.store.listTickets('', 10_000),
+    disconnect: () => [1, 2, 3].forEach((pid) => wire.silent.add(pid)),
+  };
+}
+
 export interface Outcome<T> {
   isSettled: boolean;
   value?: T;

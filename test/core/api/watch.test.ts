@@ -5,16 +5,9 @@ import { describe, expect, it } from 'vitest';
 
 import type { Kv, KvValue, StateChange } from '../../../src/client.ts';
 import { refused } from '../client/fake-cluster.ts';
-import { follow, track, VirtualCluster, Wire } from './virtual-cluster.ts';
+import { follow, opened, track, VirtualCluster } from './virtual-cluster.ts';
 
 const SMALL_HISTORY = { changeBytes: 16_384, valueBytes: 16_384 };
-
-function opened(historySizes?: typeof SMALL_HISTORY) {
-  const cluster = new VirtualCluster(historySizes);
-  const wire = new Wire();
-  const until = <T>(call: Promise<T>) => cluster.until(call);
-  return { cluster, wire, until, kv: cluster.connect(wire), writer: cluster.connect() };
-}
 
 function fill(kv: Kv, prefix: string, count: number): Promise<unknown> {
   return Promise.all(Array.from({ length: count }, (_, n) => kv.put(`${prefix}${n}`, BigInt(n))));
@@ -43,7 +36,7 @@ describe('a watch', () => {
   });
 
   it('shares its requests with equal watches, which still end and fall behind on their own', async () => {
-    const { cluster, wire, kv, writer, until } = opened();
+    const { cluster, wire, kv, other: writer, until } = opened();
     await until(kv.put('warm', 0n));
     const watches = Array.from({ length: 20 }, () => kv.watch({ key: 'n' }));
     const [stopped, slow, ...others] = watches;
@@ -77,7 +70,7 @@ describe('a watch', () => {
   });
 
   it('has no gap and no repeat across crashes, silent nodes and a long outage', async () => {
-    const { cluster, wire, kv, writer, until } = opened();
+    const { cluster, wire, kv, other: writer, until } = opened();
     const watch = kv.watch({ key: 'n' });
     const { seen, end } = follow(watch);
     await until(watch.ready);
@@ -108,7 +101,7 @@ describe('a watch', () => {
   });
 
   it('leaves a leader that is cut off, and finds the new one', async () => {
-    const { cluster, wire, kv, writer, until } = opened();
+    const { cluster, wire, kv, other: writer, until } = opened();
     const { seen } = follow(kv.watch());
     await cluster.pass(100);
     const old = cluster.leader;
@@ -174,7 +167,7 @@ describe('a watch', () => {
   });
 
   it('fetches one response for a consumer that does not read', async () => {
-    const { wire, kv, writer, until } = opened();
+    const { wire, kv, other: writer, until } = opened();
     await until(kv.watch().ready);
     for (let n = 0; n < 20; n++) await until(writer.increment('n'));
     expect(wire.count('watch')).toBe(1);
@@ -213,7 +206,7 @@ describe('a watch', () => {
 
 describe('a watch that starts from the current state', () => {
   it('is one consistent state at synced, although keys move between its pages', async () => {
-    const { kv, writer, until } = opened();
+    const { kv, other: writer, until } = opened();
     await until(fill(writer, 'k', 4_500));
     const watch = kv.watch({ prefix: 'k', isFromState: true });
     const view = new Map<string, KvValue>();
@@ -243,7 +236,7 @@ describe('a watch that starts from the current state', () => {
   });
 
   it('starts over when it has fallen behind the history', async () => {
-    const { cluster, kv, writer, until } = opened(SMALL_HISTORY);
+    const { cluster, kv, other: writer, until } = opened(SMALL_HISTORY);
     await until(writer.put('a', 1n));
     const watch = kv.watch({ key: 'a', isFromState: true });
     await until(Promise.all([watch.next(), watch.next()]));

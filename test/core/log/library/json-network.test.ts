@@ -3,22 +3,13 @@ import { expect, it } from 'vitest';
 import { MemoryStorage } from '../../../../src/index.ts';
 import { asJson, Network, THREE } from './network.ts';
 import type { Sent } from './programs.ts';
+import { Money } from './transports.ts';
 
 class Parcel {
   readonly sentAt: Date;
 
   constructor(sentAt: Date) {
     this.sentAt = sentAt;
-  }
-}
-class Money {
-  readonly cents: number;
-
-  constructor(cents: number) {
-    this.cents = cents;
-  }
-  add(cents: number) {
-    return new Money(this.cents + cents);
   }
 }
 

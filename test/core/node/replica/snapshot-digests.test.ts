@@ -7,8 +7,9 @@ import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.t
 import { KEPT_DIGESTS, SLICE_MS } from '../../../../src/core/base/limits.ts';
 import { SnapshotDigests } from '../../../../src/core/node/replica/snapshot/snapshot-digests.ts';
 import { DIGEST_FORMAT } from '../../../../src/core/store/wire/snapshot-codec.ts';
-import { applyNext, HEAD, largeState, snapshotOf } from '../../../support/large-state.ts';
+import { applyNext, largeState, snapshotOf } from '../../../support/large-state.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
+import { HEAD } from '../../../support/snapshot-chunks.ts';
 
 function newDigests(stateMachine = largeState(), head = (): typeof HEAD | undefined => HEAD) {
   const scheduler = new ManualScheduler();

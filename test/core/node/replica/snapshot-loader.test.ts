@@ -6,9 +6,10 @@ import { expect, it, vi } from 'vitest';
 import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
 import { SLICE_MS } from '../../../../src/core/base/limits.ts';
 import { SnapshotLoader } from '../../../../src/core/node/replica/snapshot/snapshot-loader.ts';
-import { HEAD, largeState, snapshotOf } from '../../../support/large-state.ts';
+import { largeState, snapshotOf } from '../../../support/large-state.ts';
 import { ManualScheduler } from '../../../support/manual-scheduler.ts';
 import { MemorySnapshots } from '../../../support/memory-snapshots.ts';
+import { HEAD } from '../../../support/snapshot-chunks.ts';
 
 const source = largeState();
 

@@ -21,36 +21,23 @@ import {
 import { MAX_SNAPSHOT_CHUNK_BYTES } from '../../../../src/core/base/limits.ts';
 import { Prng } from '../../../../src/lab/simulator/base/prng.ts';
 import { nextAccessChange } from '../../../../src/lab/simulator/clients/access-mix.ts';
-import {
-  decodeChunk,
-  SnapshotEncoder,
-  type SnapshotHead,
-} from '../../../../src/core/store/wire/snapshot-codec.ts';
+import { decodeChunk, type SnapshotHead } from '../../../../src/core/store/wire/snapshot-codec.ts';
 import { AccessLog, EXPIRES_AT_MS } from '../../../support/access-state.ts';
+import { chunksOf } from '../../../support/snapshot-chunks.ts';
 
 const SHOP: ClientOffer = { role: 'writer', name: 'shop', prefix: 'shop/' };
 const NODE = { role: 'node', replaces: undefined } as const;
 const CLUSTER_ID = '0'.repeat(32);
 const denied = (reason: string) => ({ kind: 'accessDenied', reason });
 
-function chunksOf(machine: KvStateMachine): Uint8Array[] {
-  const encoder = new SnapshotEncoder(machine.appliedIdx);
-  const frozen = machine.freeze();
-  const chunks: Uint8Array[] = [];
-  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-    const whole = part.kind === 'head' ? { ...part, clusterId: CLUSTER_ID, loggedBytes: 0 } : part;
-    chunks.push(encoder.encode(whole).slice());
-  }
-  frozen.thaw();
-  return chunks;
-}
-
 function partsOf(machine: KvStateMachine) {
-  return chunksOf(machine).map((chunk) => {
-    const decoded = decodeChunk(chunk);
-    if (!decoded.ok || decoded.value.kind === 'end') throw new Error('not a part of the state');
-    return decoded.value;
-  });
+  return chunksOf(machine.freeze())
+    .slice(0, -1)
+    .map((chunk) => {
+      const decoded = decodeChunk(chunk);
+      if (!decoded.ok || decoded.value.kind === 'end') throw new Error('not a part of the state');
+      return decoded.value;
+    });
 }
 
 describe('an invitation', () => {
@@ -192,7 +179,7 @@ describe('the access state', () => {
       log.change({ kind: 'address', pid: log.state.lastPid, address: `${'h'.repeat(253)}:16664` });
     }
     expect(log.change({ kind: 'reserve', abovePid: 0 })).toEqual(denied('tooManyNodes'));
-    expect(chunksOf(log.machine)[0]!.length).toBeLessThan(MAX_SNAPSHOT_CHUNK_BYTES);
+    expect(chunksOf(log.machine.freeze())[0]!.length).toBeLessThan(MAX_SNAPSHOT_CHUNK_BYTES);
     expect(partsOf(log.machine)[0]).toMatchObject({ access: log.state });
   });
 
@@ -209,7 +196,7 @@ describe('the access state', () => {
       machine.endLoading(machine.appliedIdx);
       expect(machine.digest()).toBe(replayed.machine.digest());
     }
-    expect(chunksOf(reloaded.machine)).toEqual(chunksOf(replayed.machine));
+    expect(chunksOf(reloaded.machine.freeze())).toEqual(chunksOf(replayed.machine.freeze()));
   });
 
   it('is part of the digest', () => {

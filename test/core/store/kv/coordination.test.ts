@@ -28,10 +28,8 @@ import {
 } from '../../../../src/core/store/kv/operations/index.ts';
 import { operationReply } from '../../../../src/core/store/kv/operations/reply-codec.ts';
 import { MAX_VALUE_BYTES } from '../../../../src/core/base/limits.ts';
-import {
-  SnapshotDecoder,
-  SnapshotEncoder,
-} from '../../../../src/core/store/wire/snapshot-codec.ts';
+import { SnapshotDecoder } from '../../../../src/core/store/wire/snapshot-codec.ts';
+import { chunksOf } from '../../../support/snapshot-chunks.ts';
 import { aCoordinationOperation } from './coordination-arbitraries.ts';
 import { sweep } from '../../../support/sweep.ts';
 import { valueOfStored } from '../../../../src/core/store/kv/model/paged-string.ts';
@@ -344,18 +342,6 @@ describe('any log', () => {
     size: 'max',
   });
 
-  function chunksOf(frozen: ReturnType<Machine['freeze']>): Uint8Array[] {
-    const encoder = new SnapshotEncoder(frozen.snapshotIdx);
-    const chunks = [];
-    for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-      const whole =
-        part.kind === 'head' ? { ...part, clusterId: '0'.repeat(32), loggedBytes: 0 } : part;
-      chunks.push(encoder.encode(whole).slice());
-    }
-    frozen.thaw();
-    return chunks;
-  }
-
   it('gives a node that loads a snapshot the same future as one that replayed the log', async () => {
     await fc.assert(
       fc.property(steps, steps, (before, after) => {
@@ -367,7 +353,7 @@ describe('any log', () => {
         const replies = after.map((step) => replayed.step(step));
         const loaded = new Machine(2);
         const decoder = new SnapshotDecoder();
-        for (const chunk of chunksOf(frozen)) {
+        for (const chunk of chunksOf(frozen).slice(0, -1)) {
           const part = decoder.decode(chunk);
           if (!part.ok || part.value.kind === 'end') throw new Error('not a part of a state');
           loaded.load(part.value);

@@ -1,7 +1,5 @@
 /** The bytes that protocol 11 added keep their meaning. */
 
-import { expect, it } from 'vitest';
-
 import { uploadIdOf, uploadReference } from '../../../../src/features/redis/engine/batch/batch.ts';
 import * as results from '../../../../src/features/redis/engine/batch/results.ts';
 import {
@@ -12,9 +10,9 @@ import type { ClockMessage } from '../../../../src/core/store/wire/clock-codec.t
 import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import * as wire from '../../../../src/core/store/wire/index.ts';
 import { packEntries } from '../../../../src/core/store/wire/packed-entries.ts';
-import { readRoot } from '../../../style/sources.ts';
 import {
   decodeReply,
+  describeRecording,
   event,
   relay,
   reply,
@@ -116,21 +114,4 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   lostKey: event({ kind: 'key', index: 900, db: 3, key: 'key', isLost: true }),
 };
 
-function recordedLines(): string[] {
-  return readRoot('test/fixtures/protocol-11.txt').trim().split('\n');
-}
-
-it('every addition of protocol 11 encodes to the recorded bytes', () => {
-  const lines = Object.entries(SAMPLES).map(
-    ([name, { bytes }]) => `${name} ${Buffer.from(bytes).toString('hex')}`,
-  );
-  expect(lines).toEqual(recordedLines());
-});
-
-it('the recorded bytes of protocol 11 decode to the same values', () => {
-  for (const line of recordedLines()) {
-    const [name, hex] = line.split(' ') as [string, string];
-    const { value, decode } = SAMPLES[name]!;
-    expect(decode(Uint8Array.from(Buffer.from(hex, 'hex'))), name).toEqual(value);
-  }
-});
+describeRecording('protocol-11.txt', SAMPLES);

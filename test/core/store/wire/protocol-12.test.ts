@@ -1,13 +1,18 @@
 /** The bytes that protocol 12 added keep their meaning. */
 
-import { expect, it } from 'vitest';
-
 import { UNLISTED_CHANGES } from '../../../../src/features/redis/engine/batch/events.ts';
 import * as results from '../../../../src/features/redis/engine/batch/results.ts';
 import { FRAME_KIND } from '../../../../src/core/log/wire/frame.ts';
 import type { GatewayReport } from '../../../../src/core/store/wire/node-status.ts';
-import { readRoot } from '../../../style/sources.ts';
-import { event, relay, request, unit, written, type Sample } from './protocol-samples.ts';
+import {
+  describeRecording,
+  event,
+  relay,
+  request,
+  unit,
+  written,
+  type Sample,
+} from './protocol-samples.ts';
 
 const WALL_MS = 1_800_000_000_000;
 const FIGURES = {
@@ -66,21 +71,4 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
   unlistedChanges: event({ kind: 'database', index: 900, db: UNLISTED_CHANGES }),
 };
 
-function recordedLines(): string[] {
-  return readRoot('test/fixtures/protocol-12.txt').trim().split('\n');
-}
-
-it('every addition of protocol 12 encodes to the recorded bytes', () => {
-  const lines = Object.entries(SAMPLES).map(
-    ([name, { bytes }]) => `${name} ${Buffer.from(bytes).toString('hex')}`,
-  );
-  expect(lines).toEqual(recordedLines());
-});
-
-it('the recorded bytes of protocol 12 decode to the same values', () => {
-  for (const line of recordedLines()) {
-    const [name, hex] = line.split(' ') as [string, string];
-    const { value, decode } = SAMPLES[name]!;
-    expect(decode(Uint8Array.from(Buffer.from(hex, 'hex'))), name).toEqual(value);
-  }
-});
+describeRecording('protocol-12.txt', SAMPLES);

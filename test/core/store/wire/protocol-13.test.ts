@@ -3,7 +3,7 @@
  * cluster in `test/fixtures/level-7` did not use.
  */
 
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { decodeAll } from '../../../../src/core/base/codec/decoded.ts';
 import * as renewal from '../../../../src/features/hosts/certificates/renewal.ts';
@@ -24,11 +24,10 @@ import {
   decodeZoneNotice,
   encodeZoneNotice,
 } from '../../../../src/features/monitor/node/zone-codec.ts';
-import { readRoot } from '../../../style/sources.ts';
 import { encodeEffects } from '../kv/redis/redis-state.ts';
 import { LocalRedis } from '../../../features/redis/engine/local-redis.ts';
 import { bodyOf, valueOf } from './frames.ts';
-import { reply, request, written, type Sample } from './protocol-samples.ts';
+import { describeRecording, reply, request, written, type Sample } from './protocol-samples.ts';
 
 const WALL_MS = 1_800_000_000_000;
 const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
@@ -178,27 +177,8 @@ const LEVEL_SAMPLES: Readonly<Record<string, Sample>> = {
   },
 };
 
-describe.each([
-  ['protocol-13.txt', PROTOCOL_SAMPLES],
-  ['level-7/encodings.txt', LEVEL_SAMPLES],
-])('%s', (file, samples) => {
-  const recordedLines = () => readRoot(`test/fixtures/${file}`).trim().split('\n');
-
-  it('has the bytes to which every sample encodes', () => {
-    const lines = Object.entries(samples).map(
-      ([name, { bytes }]) => `${name} ${Buffer.from(bytes).toString('hex')}`,
-    );
-    expect(lines).toEqual(recordedLines());
-  });
-
-  it('decodes to the same values', () => {
-    for (const line of recordedLines()) {
-      const [name, hex] = line.split(' ') as [string, string];
-      const { value, decode } = samples[name]!;
-      expect(decode(Uint8Array.from(Buffer.from(hex, 'hex'))), name).toEqual(value);
-    }
-  });
-});
+describeRecording('protocol-13.txt', PROTOCOL_SAMPLES);
+describeRecording('level-7/encodings.txt', LEVEL_SAMPLES);
 
 it('the calls of protocol 13 keep the names by which a TLS handshake selects them', () => {
   expect(PORT_SERVICES).toMatchObject({

@@ -1,5 +1,7 @@
 /** Builds the samples that are compared with the recorded bytes of a protocol version. */
 
+import { describe, expect, it } from 'vitest';
+
 import { ByteWriter } from '../../../../src/core/base/codec/byte-writer.ts';
 import {
   allowHeldReply,
@@ -10,6 +12,7 @@ import {
 import { decodeEvents, writeEvent } from '../../../../src/features/redis/engine/batch/events.ts';
 import * as wire from '../../../../src/core/store/wire/index.ts';
 import type { RelayFrameKind, SideMessage } from '../../../../src/core/store/wire/relay-codec.ts';
+import { readRoot } from '../../../style/sources.ts';
 import { bodyOf, valueOf } from './frames.ts';
 
 /** A value, the bytes that this version encodes for it, and its decoder. */
@@ -70,4 +73,26 @@ export function written(write: (writer: ByteWriter) => void): Uint8Array {
 export function event(value: Parameters<typeof writeEvent>[1]): Sample {
   const bytes = written((writer) => writeEvent(writer, value));
   return { value: [value], bytes, decode: (encoded) => valueOf(decodeEvents(encoded)) };
+}
+
+/** Declares the tests of a file in test/fixtures/ that has a line for each sample. */
+export function describeRecording(file: string, samples: Readonly<Record<string, Sample>>): void {
+  describe(file, () => {
+    const recordedLines = () => readRoot(`test/fixtures/${file}`).trim().split('\n');
+
+    it('has the bytes to which every sample encodes', () => {
+      const lines = Object.entries(samples).map(
+        ([name, { bytes }]) => `${name} ${Buffer.from(bytes).toString('hex')}`,
+      );
+      expect(lines).toEqual(recordedLines());
+    });
+
+    it('decodes to the same values', () => {
+      for (const line of recordedLines()) {
+        const [name, hex] = line.split(' ') as [string, string];
+        const { value, decode } = samples[name]!;
+        expect(decode(Uint8Array.from(Buffer.from(hex, 'hex'))), name).toEqual(value);
+      }
+    });
+  });
 }

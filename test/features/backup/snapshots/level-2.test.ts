@@ -1,9 +1,8 @@
 /** The files of a cluster at feature level 2 keep opening, and restore and export treat its TTLs and locks correctly. */
 
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { recordsOfLine } from '../../../../src/features/transfer/cli/import-lines.ts';
 import { sortRecords } from '../../../../src/features/transfer/import/sort-records.ts';
 import { ageingOf } from '../../../../src/features/backup/snapshots/ageing.ts';
@@ -21,11 +20,12 @@ import {
   writeExport,
   type KeyRecord,
 } from '../../../../src/features/transfer/formats/index.ts';
-import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
 import { timeLeftMs } from '../../../../src/core/store/kv/model/expiry.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { ROOT } from '../../../style/sources.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
+import { load } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-2');
 const BACKUP = join(FIXTURE, 'state.backup');
@@ -35,16 +35,7 @@ const WALL_MS = Date.UTC(2026, 0, 1);
 const HOUR_MS = 3_600_000;
 
 let root: string;
-beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'omnikv-level-2-'))));
-afterEach(() => rmSync(root, { recursive: true }));
-
-function load(source: StateSource): KvStateMachine {
-  const state = new KvStateMachine();
-  for (const part of source.parts()) state.load(part);
-  state.endLoading(source.snapshotIdx);
-  source.close();
-  return state;
-}
+beforeEach(() => void (root = testDirectory()));
 
 function copyOfNode(): string {
   const path = join(root, 'node1');

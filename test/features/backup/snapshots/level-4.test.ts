@@ -1,14 +1,14 @@
 /** The files of a cluster at feature level 4 keep opening. */
 
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { backupSource, nodeSource } from '../../../../src/features/backup/snapshots/index.ts';
-import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
 import { ROOT } from '../../../style/sources.ts';
 import { isCollection } from '../../../../src/core/store/kv/redis/model/values.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
+import { load } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-4');
 const DIGEST = '4adeead52ddbd02c';
@@ -16,17 +16,13 @@ const DIGEST = '4adeead52ddbd02c';
 const USED_BYTES = 24887;
 
 it('the snapshot and log of a node, and its backup, have the recorded Redis data', async () => {
-  const path = mkdtempSync(join(tmpdir(), 'omnikv-level-4-'));
-  onTestFinished(() => rmSync(path, { recursive: true }));
+  const path = testDirectory();
   cpSync(join(FIXTURE, 'node1'), path, { recursive: true });
   for (const source of [
     await nodeSource(path),
     await backupSource(join(FIXTURE, 'state.backup')),
   ]) {
-    const state = new KvStateMachine();
-    for (const part of source.parts()) state.load(part);
-    state.endLoading(source.snapshotIdx);
-    source.close();
+    const state = load(source);
     const { store } = state;
     expect([state.digest(), state.level, store.usedBytes]).toEqual([DIGEST, 4, USED_BYTES]);
     const editsOf = (key: string) => {

@@ -4,7 +4,7 @@ import type { StateSource } from '../../../../src/features/backup/snapshots/stat
 import { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
 import { nodeFileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
 import { inspectLog } from '../../../../src/core/log/storage/inspection.ts';
-import { SnapshotEncoder } from '../../../../src/core/store/wire/snapshot-codec.ts';
+import { chunksOf } from '../../../support/snapshot-chunks.ts';
 
 export function load(source: StateSource): KvStateMachine {
   const state = new KvStateMachine();
@@ -20,15 +20,7 @@ export function snapshotOf(
   loggedBytes: number,
   clusterId: string,
 ): Uint8Array {
-  const encoder = new SnapshotEncoder(state.appliedIdx);
-  const frozen = state.freeze();
-  const chunks: Uint8Array[] = [];
-  for (let part = frozen.next(); part !== undefined; part = frozen.next()) {
-    const own = part.kind === 'head' ? { ...part, clusterId, loggedBytes } : part;
-    chunks.push(encoder.encode(own).slice());
-  }
-  frozen.thaw();
-  return Buffer.concat([...chunks, encoder.end()]);
+  return Buffer.concat(chunksOf(state.freeze(), { head: { clusterId, loggedBytes } }));
 }
 
 export function logEntries(path: string): Uint8Array[] {
