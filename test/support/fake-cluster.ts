@@ -8,6 +8,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { onTestFinished } from 'vitest';
 
 import {
   crashNodes,
@@ -16,6 +17,7 @@ import {
   type LocalCluster,
   type ClusterEnvironment,
 } from '../../src/core/cluster/index.ts';
+import type { InitClusterOptions } from '../../src/core/cluster/init-cluster.ts';
 import { CLUSTER_FEATURES } from '../../src/features/cluster.ts';
 
 export type Behaviour = 'fail' | 'exit' | 'full' | 'ignoreTerm' | 'silent';
@@ -30,6 +32,12 @@ export interface FakeClusterOptions {
   /** A path relative to the temporary directory. */
   readonly below?: string;
   readonly environment?: ClusterEnvironment;
+}
+
+/** Creates a cluster with all features, by default a new one of three nodes. */
+export function initAt(directory: string, options: Partial<InitClusterOptions> = {}) {
+  const defaults = { features: CLUSTER_FEATURES, nodeCount: 3, mode: 'new' } as const;
+  return initCluster({ ...defaults, directory, ...options });
 }
 
 export class FakeCluster {
@@ -47,13 +55,8 @@ export class FakeCluster {
 
   static async create(options: FakeClusterOptions = {}): Promise<FakeCluster> {
     const fake = new FakeCluster(options);
-    await initCluster({
-      features: CLUSTER_FEATURES,
-      directory: fake.directory,
-      nodeCount: options.nodeCount ?? 3,
-      mode: 'new',
-      environment: fake.environment,
-    });
+    const { nodeCount = 3 } = options;
+    await initAt(fake.directory, { nodeCount, environment: fake.environment });
     return fake;
   }
 
@@ -74,4 +77,11 @@ export class FakeCluster {
     if (this.#cluster !== undefined) await crashNodes(this.#cluster, { pids: this.#cluster.pids });
     rmSync(this.root, { recursive: true, force: true });
   }
+}
+
+/** A cluster that is removed when the test ends. */
+export async function fakeCluster(options: FakeClusterOptions = {}): Promise<FakeCluster> {
+  const fake = await FakeCluster.create(options);
+  onTestFinished(() => fake.remove());
+  return fake;
 }

@@ -1,21 +1,17 @@
 /** Only one command holds the lock at a time, and a dead command does not block others (S8). */
 
 import { existsSync, mkdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { LOCK_STALE_MS, withCliLock } from '../../../src/core/cluster/directory/cli-lock.ts';
 import { machine } from '../../../src/core/base/platform/machine.ts';
-import { FakeCluster } from '../../support/fake-cluster.ts';
+import { fakeCluster, type FakeCluster } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
 
 let fake: FakeCluster;
 
 beforeEach(async () => {
-  fake = await FakeCluster.create({ nodeCount: 1 });
-});
-
-afterEach(async () => {
-  await fake.remove();
+  fake = await fakeCluster({ nodeCount: 1 });
 });
 
 /** A lock of another process, last renewed `ageMs` ago. */

@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
 import { readRedisConfig } from '../../../src/features/redis/cluster/redis-config.ts';
@@ -19,7 +19,6 @@ import {
   extendCluster,
   destroyCluster,
   findCluster,
-  initCluster,
   startNodes,
   validateCluster,
 } from '../../../src/core/cluster/index.ts';
@@ -27,36 +26,24 @@ import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/no
 import { readIdentity } from '../../../src/core/log/storage/index.ts';
 import { configurePort } from '../../../src/features/redis/cluster/port-setup.ts';
 import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
+import { FAKE_ENVIRONMENT, fakeCluster, initAt } from '../../support/fake-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 import { WITH_GATEWAY } from '../../../src/features/redis/cluster/feature.ts';
+import { testDirectory } from '../../support/temporary-directory.ts';
 
 const environment = FAKE_ENVIRONMENT;
-const made: FakeCluster[] = [];
 
-async function create(options: Parameters<typeof FakeCluster.create>[0] = {}) {
-  const fake = await FakeCluster.create(options);
-  made.push(fake);
-  return fake;
-}
-
-function empty(): FakeCluster {
-  const fake = new FakeCluster();
-  made.push(fake);
-  return fake;
+function findWith(options: Omit<Parameters<typeof findCluster>[0], 'features'>) {
+  return findCluster({ features: CLUSTER_FEATURES, environment, ...options });
 }
 
 function modeOf(path: string): number {
   return statSync(path).mode & 0o777;
 }
 
-afterEach(async () => {
-  for (const fake of made.splice(0)) await fake.remove();
-});
-
 describe('init', () => {
   it('creates the configuration and data directories with identities, readable only by the owner', async () => {
-    const { cluster, directory } = await create();
+    const { cluster, directory } = await fakeCluster();
     const { layout } = cluster;
     expect(cluster.pids).toEqual([1, 2, 3]);
     expect(cluster.clusterId).toMatch(/^[0-9a-f]{32}$/);
@@ -77,55 +64,37 @@ describe('init', () => {
   });
 
   it('accepts one or nine nodes, and rejects zero or ten', async () => {
-    expect((await create({ nodeCount: 1 })).cluster.pids).toEqual([1]);
-    expect((await create({ nodeCount: 9 })).cluster.pids).toHaveLength(9);
-    const { directory } = empty();
+    expect((await fakeCluster({ nodeCount: 1 })).cluster.pids).toEqual([1]);
+    expect((await fakeCluster({ nodeCount: 9 })).cluster.pids).toHaveLength(9);
+    const directory = testDirectory();
     for (const nodeCount of [0, 10, 1.5]) {
-      const init = initCluster({
-        features: CLUSTER_FEATURES,
-        directory,
-        nodeCount,
-        mode: 'new',
-        environment,
-      });
+      const init = initAt(directory, { nodeCount, environment });
       await expect(init).rejects.toMatchObject({ code: 'OMNIKV_USAGE' });
     }
     expect(readdirSync(directory)).toEqual([]);
   });
 
   it('leaves existing files alone', async () => {
-    const { directory } = empty();
+    const directory = testDirectory();
     writeFileSync(join(directory, 'mine.txt'), 'mine');
     mkdirSync(join(directory, 'data'));
     writeFileSync(join(directory, 'data', 'mine.csv'), '1');
-    await initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 3,
-      mode: 'new',
-      environment,
-    });
+    await initAt(directory, { environment });
     expect(readFileSync(join(directory, 'mine.txt'), 'utf8')).toBe('mine');
     expect(existsSync(join(directory, 'data', 'mine.csv'))).toBe(true);
   });
 
   it('refuses a directory that is a cluster, and changes nothing in it', async () => {
-    const { directory, cluster } = await create();
+    const { directory, cluster } = await fakeCluster();
     const before = readFileSync(cluster.layout.clusterFile, 'utf8');
-    const init = initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 5,
-      mode: 'new',
-      environment,
-    });
+    const init = initAt(directory, { nodeCount: 5, environment });
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_EXISTS', exit: 73 });
     expect(readFileSync(cluster.layout.clusterFile, 'utf8')).toBe(before);
     expect(readdirSync(join(directory, 'config'))).toHaveLength(4);
   });
 
   it('recognises and edits a redis.toml that was saved as UTF-16', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const saved = '\uFEFF# Zürich\r\nmaster_name = "main"\r\n';
     writeFileSync(cluster.layout.redisConfigFile, saved, 'utf16le');
     const [port] = await freePorts(1);
@@ -135,7 +104,7 @@ describe('init', () => {
   });
 
   it('adds a Redis gateway to an existing cluster, and keeps its files', async () => {
-    const { directory, cluster } = await create();
+    const { directory, cluster } = await fakeCluster();
     const options = {
       features: CLUSTER_FEATURES,
       additions: [WITH_GATEWAY],
@@ -155,37 +124,20 @@ describe('init', () => {
       isAdded: false,
     });
     expect(readFileSync(layout.redisConfigFile, 'utf8')).toBe('# mine');
-    expect(
-      await extendCluster({
-        ...options,
-        directory: empty().directory,
-      }),
-    ).toBeUndefined();
+    expect(await extendCluster({ ...options, directory: testDirectory() })).toBeUndefined();
   });
 
   it('P10: refuses data without a marker, as an init that was interrupted leaves it', async () => {
-    const { directory } = empty();
+    const directory = testDirectory();
     mkdirSync(join(directory, 'data', 'node1', 'log'), { recursive: true });
-    const init = initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 3,
-      mode: 'new',
-      environment,
-    });
+    const init = initAt(directory, { environment });
     await expect(init).rejects.toThrow(/holds data\/node1/);
     expect(readdirSync(directory)).toEqual(['data']);
   });
 
   it('with replace moves data and configuration aside and begins a new cluster', async () => {
-    const { directory, cluster } = await create();
-    const report = await initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 2,
-      mode: 'replace',
-      environment,
-    });
+    const { directory, cluster } = await fakeCluster();
+    const report = await initAt(directory, { nodeCount: 2, mode: 'replace', environment });
     expect(report.clusterId).not.toBe(cluster.clusterId);
     expect(report.movedTo).toMatch(/\/data\.old-\d{8}T\d{6}$/);
     const old = report.movedTo ?? '';
@@ -193,39 +145,23 @@ describe('init', () => {
     expect(readIdentity({ fileSystem, path: join(old, 'node3') }).clusterId).toBe(
       cluster.clusterId,
     );
-    const again = findCluster({
-      features: CLUSTER_FEATURES,
-      workingDirectory: directory,
-      environment,
-    });
+    const again = findWith({ workingDirectory: directory });
     expect(again.pids).toEqual([1, 2]);
     expect(again.clusterId).toBe(report.clusterId);
   });
 
   it('with replace refuses while a node runs', async () => {
-    const { directory, cluster } = await create();
+    const { directory, cluster } = await fakeCluster();
     await startNodes(cluster, { pids: [2], readiness: 'none' });
-    const init = initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 3,
-      mode: 'replace',
-      environment,
-    });
+    const init = initAt(directory, { mode: 'replace', environment });
     await expect(init).rejects.toMatchObject({ code: 'OMNIKV_CLUSTER_RUNNING' });
     expect(existsSync(cluster.layout.nodeDataDirectory(2))).toBe(true);
   });
 
   it('says which path is in the way', async () => {
-    const { directory } = empty();
+    const directory = testDirectory();
     writeFileSync(join(directory, 'logs'), 'a file');
-    const init = initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 3,
-      mode: 'new',
-      environment,
-    });
+    const init = initAt(directory, { environment });
     await expect(init).rejects.toMatchObject({
       code: 'OMNIKV_IO',
       message: expect.stringContaining(`${directory}/logs is in the way`) as string,
@@ -233,7 +169,7 @@ describe('init', () => {
   });
 
   it('reports a read-only directory as an I/O error', async () => {
-    const { directory } = empty();
+    const directory = testDirectory();
     chmodSync(directory, 0o500);
     // Root can write to any directory, unless it gives up that capability.
     const limited = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override'] : [];
@@ -246,35 +182,22 @@ describe('init', () => {
 
 describe('finding a cluster', () => {
   it('walks up from any directory below it', async () => {
-    const { directory, cluster } = await create();
+    const { directory, cluster } = await fakeCluster();
     const below = join(directory, 'a b', 'ü');
     mkdirSync(below, { recursive: true });
-    const found = findCluster({ features: CLUSTER_FEATURES, workingDirectory: below, environment });
+    const found = findWith({ workingDirectory: below });
     expect(found.layout.directory).toBe(cluster.layout.directory);
   });
 
   it('resolves a given directory from the working directory, and does not search its parents', async () => {
-    const { directory, root } = await create({ below: 'x' });
-    expect(
-      findCluster({
-        features: CLUSTER_FEATURES,
-        workingDirectory: root,
-        directory: 'x',
-        environment,
-      }).pids,
-    ).toHaveLength(3);
-    const find = () =>
-      findCluster({
-        features: CLUSTER_FEATURES,
-        workingDirectory: root,
-        directory: join(directory, 'data'),
-        environment,
-      });
+    const { directory, root } = await fakeCluster({ below: 'x' });
+    expect(findWith({ workingDirectory: root, directory: 'x' }).pids).toHaveLength(3);
+    const find = () => findWith({ workingDirectory: root, directory: join(directory, 'data') });
     expect(find).toThrow(/data is not a cluster/);
   });
 
   it('does not report an unreadable cluster as missing', async () => {
-    const { directory, root, cluster } = await create();
+    const { directory, root, cluster } = await fakeCluster();
     const below = join(directory, 'below');
     mkdirSync(below);
     for (const path of [root, directory, below]) chmodSync(path, 0o755);
@@ -284,15 +207,9 @@ describe('finding a cluster', () => {
     if (isRoot) process.seteuid?.(65_534);
     try {
       const hidden: unknown = expect.objectContaining({ code: 'OMNIKV_IO' });
-      expect(() =>
-        findCluster({ features: CLUSTER_FEATURES, workingDirectory: directory, environment }),
-      ).toThrow(hidden);
-      expect(() => findCluster({ features: CLUSTER_FEATURES, directory, environment })).toThrow(
-        hidden,
-      );
-      expect(() =>
-        findCluster({ features: CLUSTER_FEATURES, workingDirectory: below, environment }),
-      ).toThrow(/neither/);
+      expect(() => findWith({ workingDirectory: directory })).toThrow(hidden);
+      expect(() => findWith({ directory })).toThrow(hidden);
+      expect(() => findWith({ workingDirectory: below })).toThrow(/neither/);
     } finally {
       if (isRoot) process.seteuid?.(0);
       chmodSync(cluster.layout.configDirectory, 0o700);
@@ -300,19 +217,15 @@ describe('finding a cluster', () => {
   });
 
   it('rejects a non-cluster directory, another platform, a damaged marker, or a cluster without nodes', async () => {
-    const { directory: none } = empty();
+    const none = testDirectory();
     const find = (directory: string, platform = 'linux') =>
-      findCluster({
-        features: CLUSTER_FEATURES,
-        workingDirectory: directory,
-        environment: { ...environment, platform },
-      });
+      findWith({ workingDirectory: directory, environment: { ...environment, platform } });
     expect(() => find(none)).toThrow(expect.objectContaining({ code: 'OMNIKV_NOT_A_CLUSTER' }));
     expect(() => find(none, 'darwin')).toThrow(/is a cluster/);
     expect(() => find(none, 'win32')).toThrow(
       expect.objectContaining({ code: 'OMNIKV_UNSUPPORTED_PLATFORM' }),
     );
-    const { directory, cluster } = await create({ nodeCount: 1 });
+    const { directory, cluster } = await fakeCluster({ nodeCount: 1 });
     writeFileSync(cluster.layout.clusterFile, 'format = 1\n');
     expect(() => find(directory)).toThrow(/cluster_id is missing/);
     mkdirSync(join(none, 'config'));
@@ -323,7 +236,7 @@ describe('finding a cluster', () => {
 
 describe('config', () => {
   it('detects files that are each valid but inconsistent with each other', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const path = cluster.layout.nodeConfigFile(2);
     const text = readFileSync(path, 'utf8');
     const errorsFor = async (changed: string) => {
@@ -360,20 +273,14 @@ describe('config', () => {
 
 describe('destroy', () => {
   it('stops the nodes, and removes only what omnikv created', async () => {
-    const { directory, cluster } = await create();
+    const { directory, cluster } = await fakeCluster();
     await startNodes(cluster, { pids: [1, 3], readiness: 'none' });
     writeFileSync(join(directory, 'logs', 'mine.log'), 'mine');
     writeFileSync(join(directory, 'mine.txt'), 'mine');
     const report = await destroyCluster(cluster);
     expect(report).toEqual({ stoppedCount: 2, keptPaths: ['logs/mine.log'], setAsidePaths: [] });
     expect(readdirSync(directory).sort()).toEqual(['logs', 'mine.txt']);
-    const init = initCluster({
-      features: CLUSTER_FEATURES,
-      directory,
-      nodeCount: 3,
-      mode: 'new',
-      environment,
-    });
+    const init = initAt(directory, { environment });
     expect((await init).pids).toEqual([1, 2, 3]);
   });
 });

@@ -2,14 +2,19 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
-import { findCluster, startNodes, validateCluster } from '../../../src/core/cluster/index.ts';
+import { describe, expect, it } from 'vitest';
+import {
+  findCluster,
+  startNodes,
+  validateCluster,
+  type LocalCluster,
+} from '../../../src/core/cluster/index.ts';
 import { joiningPids, createNode, retireNode } from '../../../src/core/cluster/local-members.ts';
 import { loadNodeConfig } from '../../../src/core/config/node-config.ts';
 import type { Configuration } from '../../../src/core/base/membership.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { readIdentity, readMembershipFile } from '../../../src/core/log/storage/index.ts';
-import { FakeCluster } from '../../support/fake-cluster.ts';
+import { fakeCluster } from '../../support/fake-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
 const IN_FORCE: Configuration = {
@@ -17,19 +22,13 @@ const IN_FORCE: Configuration = {
   ...{ readQuorumSize: 2, writeQuorumSize: 2 },
 };
 
-let fake: FakeCluster | undefined;
-afterEach(async () => {
-  await fake?.remove();
-});
-
 async function create() {
-  fake = await FakeCluster.create();
-  const { layout } = fake.cluster;
-  return { cluster: fake.cluster, layout };
+  const { cluster } = await fakeCluster();
+  return { cluster, layout: cluster.layout };
 }
 
-async function problems(): Promise<readonly (string | undefined)[]> {
-  return (await validateCluster(fake!.cluster)).map(({ error }) => error?.message);
+async function problems(cluster: LocalCluster): Promise<readonly (string | undefined)[]> {
+  return (await validateCluster(cluster)).map(({ error }) => error?.message);
 }
 
 describe('a node that is created for a running cluster', () => {
@@ -43,7 +42,7 @@ describe('a node that is created for a running cluster', () => {
       pid: 4,
     });
     expect(cluster.pids).toEqual([1, 2, 3, 4]);
-    expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
+    expect(await problems(cluster)).toEqual([undefined, undefined, undefined, undefined]);
   });
 
   it('is refused for its missing data if that is lost, and not for its settings (P10)', async () => {
@@ -81,7 +80,7 @@ describe('a node that is created for a running cluster', () => {
     createNode(cluster, { pid: 4, members: [1, 2] });
     expect(readIdentity({ fileSystem, path: layout.nodeDataDirectory(4) }).dirId).toBe(dirId);
     expect(cluster.pids).toEqual([1, 2, 3, 4]);
-    expect(await problems()).toEqual([undefined, undefined, undefined, undefined]);
+    expect(await problems(cluster)).toEqual([undefined, undefined, undefined, undefined]);
   });
 });
 
@@ -104,7 +103,7 @@ describe('a node that was removed', () => {
         }),
       );
     }
-    expect(await problems()).toEqual([undefined, undefined, undefined]);
+    expect(await problems(cluster)).toEqual([undefined, undefined, undefined]);
     expect(
       findCluster({ features: CLUSTER_FEATURES, directory: cluster.layout.directory }).pids,
     ).toEqual([1, 3, 4]);

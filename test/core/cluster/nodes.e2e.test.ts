@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import {
   crashNodes,
@@ -22,17 +22,14 @@ import {
   readProcessStat,
 } from '../../../src/core/base/platform/linux/processes.ts';
 import { machine } from '../../../src/core/base/platform/machine.ts';
-import { FakeCluster } from '../../support/fake-cluster.ts';
+import { FAKE_ENVIRONMENT, fakeCluster } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
 import { manage } from '../../../src/core/cluster/processes/local-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
-const made: FakeCluster[] = [];
-
-async function create(options: Parameters<typeof FakeCluster.create>[0] = {}) {
-  const fake = await FakeCluster.create(options);
-  made.push(fake);
-  return fake;
+function findAt(workingDirectory: string) {
+  const environment = FAKE_ENVIRONMENT;
+  return findCluster({ features: CLUSTER_FEATURES, workingDirectory, environment });
 }
 
 async function kindOf(cluster: Cluster, pid: number): Promise<string> {
@@ -73,13 +70,9 @@ function copyFiles(from: string, to: string): void {
   execFileSync('cp', ['-r', from, to]);
 }
 
-afterEach(async () => {
-  for (const fake of made.splice(0)) await fake.remove();
-});
-
 describe('start', () => {
   it('S4: spawns each node in its own process group, with its output in the log', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const osPids = await run(cluster, [1, 2, 3]);
     for (const osPid of osPids.values()) {
       const fields = readFileSync(`/proc/${osPid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
@@ -91,7 +84,7 @@ describe('start', () => {
   it.skipIf(machine.processes !== linuxProcesses)(
     'starts a node that was killed a moment ago and is still exiting',
     async () => {
-      const { cluster } = await create();
+      const { cluster } = await fakeCluster();
       const osPids = await run(cluster, [1]);
       process.kill(osPids.get(1)!, 'SIGKILL');
       const { nodes } = await startNodes(cluster, { pids: [1], readiness: 'none' });
@@ -100,14 +93,14 @@ describe('start', () => {
   );
 
   it('counts the nodes that already run when it does not wait for a leader', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     await run(cluster, [1, 2]);
     const report = await startNodes(cluster, { pids: [3], readiness: 'none' });
     expect(report).toMatchObject({ runningCount: 3, hasQuorum: true });
   });
 
   it('spawns nodes whose memory is bounded, and which inherit no more than they need (S10)', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const foreign = [
       'OMNIKV_TOKEN',
       'NODE_OPTIONS',
@@ -135,7 +128,7 @@ describe('start', () => {
   });
 
   it('spawns each node once when two starts run concurrently', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const start = () => startNodes(cluster, { pids: [1, 2, 3], readiness: 'none' });
     const reports = await Promise.all([start(), start(), start()]);
     for (const pid of [1, 2, 3]) {
@@ -146,7 +139,7 @@ describe('start', () => {
   });
 
   it('reports the error and exit status of a node that exits during startup', async () => {
-    const fake = await create();
+    const fake = await fakeCluster();
     fake.behave({ 2: 'fail' });
     // This timeout exceeds the test's own, which proves that the result does not wait for it.
     const start = startNodes(fake.cluster, { pids: [1, 2, 3], timeoutMs: 600_000 });
@@ -161,7 +154,7 @@ describe('start', () => {
   });
 
   it('reports the error of a node that could not log it because the disk is full', async () => {
-    const fake = await create({ nodeCount: 1 });
+    const fake = await fakeCluster({ nodeCount: 1 });
     fake.behave({ 1: 'full' });
     const start = startNodes(fake.cluster, { pids: [1] });
     await expect(start).rejects.toMatchObject({
@@ -171,7 +164,7 @@ describe('start', () => {
   });
 
   it('shows the last output of a node that exits without an explanation', async () => {
-    const fake = await create({ nodeCount: 1 });
+    const fake = await fakeCluster({ nodeCount: 1 });
     fake.behave({ 1: 'exit' });
     const start = startNodes(fake.cluster, { pids: [1] });
     await expect(start).rejects.toMatchObject({
@@ -183,7 +176,7 @@ describe('start', () => {
   });
 
   it('says at the deadline what did not happen', async () => {
-    const fake = await create({ nodeCount: 1 });
+    const fake = await fakeCluster({ nodeCount: 1 });
     fake.behave({ 1: 'silent' });
     const start = startNodes(fake.cluster, { pids: [1], timeoutMs: 300 });
     await expect(start).rejects.toMatchObject({
@@ -195,7 +188,7 @@ describe('start', () => {
   });
 
   it('P10: refuses a node whose data is gone, and starts the others', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     rmSync(cluster.layout.nodeDataDirectory(2), { recursive: true });
     for (const begin of [startNodes, recoverNodes]) {
       const started = begin(cluster, { pids: [2] });
@@ -208,7 +201,7 @@ describe('start', () => {
   });
 
   it('spawns nothing if a configuration is invalid', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const path = cluster.layout.nodeConfigFile(3);
     writeFileSync(path, readFileSync(path, 'utf8').replace('pid = 3', 'pid = "3"'));
     const start = startNodes(cluster, { pids: [1, 2, 3] });
@@ -223,7 +216,7 @@ describe('start', () => {
 
 describe("identifying a node's process", () => {
   it('distinguishes starting, running, paused and down', async () => {
-    const fake = await create();
+    const fake = await fakeCluster();
     const { cluster } = fake;
     fake.behave({ 3: 'silent' });
     const osPids = await run(cluster, [1]);
@@ -238,7 +231,7 @@ describe("identifying a node's process", () => {
   });
 
   it('S5: never trusts a pid that the kernel has reused for another process', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const own = machine.processes.current();
     const text = (change: object) =>
       JSON.stringify({ pid: 1, ...own, dirId: 'x', dataIdentity: '', ...change });
@@ -259,7 +252,7 @@ describe("identifying a node's process", () => {
   });
 
   it('S5: a node whose data was replaced while it ran is stale, and is not signalled', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const osPids = await run(cluster, [1]);
     const data = cluster.layout.nodeDataDirectory(1);
     const exchange = (from: string, to: string) => {
@@ -285,7 +278,7 @@ describe("identifying a node's process", () => {
   });
 
   it('D29, S5: a node is found through the guard on its data, even if its other files are gone', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const { layout } = cluster;
     const spawnFile = (text: string) => {
       writeFileSync(layout.runFile(1), text);
@@ -313,7 +306,7 @@ describe("identifying a node's process", () => {
   });
 
   it("S5: another program that has opened a node's data blocks the node, and is not signalled", async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const data = cluster.layout.nodeDataDirectory(2);
     const held = await machine.guard.acquire(cluster.fileSystem.status(data)?.identity ?? '', data);
     expect(await kindOf(cluster, 2)).toBe('stale');
@@ -327,25 +320,17 @@ describe("identifying a node's process", () => {
   });
 
   it("S5: a copied cluster directory is down, and cannot control the original's nodes", async () => {
-    const { cluster, root, directory, environment } = await create({ below: 'one' });
+    const { cluster, root, directory } = await fakeCluster({ below: 'one' });
     const osPids = await run(cluster, [1]);
     copyFiles(directory, join(root, 'two'));
-    const copy = findCluster({
-      features: CLUSTER_FEATURES,
-      workingDirectory: join(root, 'two'),
-      environment,
-    });
+    const copy = findAt(join(root, 'two'));
     expect(await kindOf(copy, 1)).toBe('down');
     expect((await crashNodes(copy, { pids: [1] })).nodes[0]?.outcome).toBe('alreadyDown');
     // Now the reverse: the original moves away, and the copy takes over its path.
     renameSync(directory, join(root, 'three'));
     renameSync(join(root, 'two'), directory);
     expect(await kindOf(cluster, 1)).toBe('down');
-    const moved = findCluster({
-      features: CLUSTER_FEATURES,
-      workingDirectory: join(root, 'three'),
-      environment,
-    });
+    const moved = findAt(join(root, 'three'));
     for (const forget of [() => undefined, () => rmSync(moved.layout.runFile(1))]) {
       forget();
       expect(await inspectNode(moved, 1)).toMatchObject({ osPid: osPids.get(1) });
@@ -357,14 +342,10 @@ describe("identifying a node's process", () => {
   });
 
   it('a cluster directory that was moved keeps its nodes', async () => {
-    const { cluster, root, directory, environment } = await create({ below: 'one' });
+    const { cluster, root, directory } = await fakeCluster({ below: 'one' });
     const osPids = await run(cluster, [1]);
     renameSync(directory, join(root, 'two'));
-    const moved = findCluster({
-      features: CLUSTER_FEATURES,
-      workingDirectory: join(root, 'two'),
-      environment,
-    });
+    const moved = findAt(join(root, 'two'));
     expect(await kindOf(moved, 1)).toBe('running');
     await crashNodes(moved, { pids: [1] });
     expect(isAlive(osPids.get(1))).toBe(false);
@@ -372,7 +353,7 @@ describe("identifying a node's process", () => {
   });
 
   it('a node whose data was removed under it can still be stopped', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const osPids = await run(cluster, [2]);
     rmSync(cluster.layout.nodeDataDirectory(2), { recursive: true });
     expect((await stopNodes(cluster, { pids: [2] })).nodes[0]?.outcome).toBe('stopped');
@@ -380,7 +361,7 @@ describe("identifying a node's process", () => {
   });
 
   it('D30: a zombie process counts as dead', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     // The parent must never reap its child, so it cannot be the shell, which would.
     const parent = spawn('sh', ['-c', 'cat <&3 & echo $!; exec sleep 60'], {
       stdio: ['ignore', 'pipe', 'ignore', 'pipe'],
@@ -401,7 +382,7 @@ describe("identifying a node's process", () => {
 
 describe('stop and crash', () => {
   it('S1: stop ends nodes gracefully, including paused ones, and is idempotent', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const osPids = await run(cluster, [1, 2]);
     process.kill(osPids.get(2)!, 'SIGSTOP');
     const report = await stopNodes(cluster, { pids: [1, 2, 3] });
@@ -413,7 +394,7 @@ describe('stop and crash', () => {
   });
 
   it('S1: a node that does not stop in time is killed', async () => {
-    const fake = await create({ nodeCount: 1 });
+    const fake = await fakeCluster({ nodeCount: 1 });
     fake.behave({ 1: 'ignoreTerm' });
     const osPids = await run(fake.cluster, [1]);
     const steps: string[] = [];
@@ -431,7 +412,7 @@ describe('stop and crash', () => {
   });
 
   it('crash returns when the process is gone, and leaves no run file', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const osPids = await run(cluster, [1, 2, 3]);
     const report = await crashNodes(cluster, { pids: [1, 3] });
     expect(report.nodes.map((node) => node.outcome)).toEqual(['killed', 'killed']);
@@ -443,7 +424,7 @@ describe('stop and crash', () => {
   });
 
   it('crash ends a node that has only been spawned', async () => {
-    const fake = await create({ nodeCount: 1 });
+    const fake = await fakeCluster({ nodeCount: 1 });
     fake.behave({ 1: 'silent' });
     const report = await startNodes(fake.cluster, { pids: [1], readiness: 'none' });
     await crashNodes(fake.cluster, { pids: [1] });
@@ -453,7 +434,7 @@ describe('stop and crash', () => {
 
 describe('selectors and wait', () => {
   it('names nodes by number, list, all, down, random, minority', async () => {
-    const { cluster } = await create({ nodeCount: 5 });
+    const { cluster } = await fakeCluster({ nodeCount: 5 });
     await run(cluster, [1, 2, 4]);
     const resolve = (...selectors: string[]) =>
       resolveSelectors(cluster, { selectors, fallback: 'down' });
@@ -472,7 +453,7 @@ describe('selectors and wait', () => {
   });
 
   it('waits for a node to be down, and names what is missing at the deadline', async () => {
-    const { cluster } = await create();
+    const { cluster } = await fakeCluster();
     const osPids = await run(cluster, [1, 2]);
     const isDown = { kind: 'node', pid: 2, state: 'down' } as const;
     const wait = waitFor(cluster, { condition: isDown, timeoutMs: 15_000 });

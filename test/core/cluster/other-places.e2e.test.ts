@@ -21,16 +21,11 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import {
-  destroyCluster,
-  findCluster,
-  initCluster,
-  startNodes,
-} from '../../../src/core/cluster/index.ts';
+import { destroyCluster, findCluster, startNodes } from '../../../src/core/cluster/index.ts';
 import { inspectNode } from '../../../src/core/cluster/processes/node-process.ts';
 import { nodeFileSystem as fileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { readIdentity } from '../../../src/core/log/storage/index.ts';
-import { FAKE_ENVIRONMENT, FakeCluster } from '../../support/fake-cluster.ts';
+import { FAKE_ENVIRONMENT, FakeCluster, initAt } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 
@@ -51,16 +46,7 @@ afterEach(async () => {
   rmSync(disk, { recursive: true, force: true });
 });
 
-const replace = () => {
-  const { directory } = fake;
-  return initCluster({
-    features: CLUSTER_FEATURES,
-    directory,
-    nodeCount: 3,
-    mode: 'replace',
-    environment: FAKE_ENVIRONMENT,
-  });
-};
+const replace = () => initAt(fake.directory, { mode: 'replace', environment: FAKE_ENVIRONMENT });
 
 /** Moves a path, and leaves a symlink in its place. */
 function moveTo(from: string, to: string, link = to): void {

@@ -2,13 +2,12 @@
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { changeMembers } from '../../../src/core/admin/index.ts';
 import { healLinks } from '../../../src/lab/faults/link-faults.ts';
 import {
   destroyCluster,
-  initCluster,
   localProvisioner,
   recoverNodes,
   restartNodes,
@@ -16,8 +15,7 @@ import {
 } from '../../../src/core/cluster/index.ts';
 import { withOwnerAdvice } from '../../../src/core/base/platform/node/ownership.ts';
 import { systemError } from '../../../src/core/base/system-error.ts';
-import { FakeCluster } from '../../support/fake-cluster.ts';
-import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { fakeCluster, initAt, type FakeCluster } from '../../support/fake-cluster.ts';
 
 const OWNER = 23_456;
 
@@ -27,10 +25,9 @@ describe.runIf(process.geteuid?.() === 0)('a cluster of another user', () => {
     execFileSync('find', [fake.root, '-user', 'root'], { encoding: 'utf8' });
 
   beforeEach(async () => {
-    fake = await FakeCluster.create({ nodeCount: 1 });
+    fake = await fakeCluster({ nodeCount: 1 });
     execFileSync('chown', ['-R', String(OWNER), fake.root]);
   });
-  afterEach(async () => await fake.remove());
 
   const change = { addedCount: 1, removed: [], timeoutMs: 1_000 };
   it.each<[string, () => Promise<unknown>]>([
@@ -38,16 +35,7 @@ describe.runIf(process.geteuid?.() === 0)('a cluster of another user', () => {
     ['restart', () => restartNodes(fake.cluster, { pids: [1], mode: 'atOnce' })],
     ['heal', () => healLinks(fake.cluster, {})],
     ['member add', () => changeMembers(fake.cluster, localProvisioner(fake.cluster), change)],
-    [
-      'init --force',
-      () =>
-        initCluster({
-          features: CLUSTER_FEATURES,
-          directory: fake.directory,
-          nodeCount: 1,
-          mode: 'replace',
-        }),
-    ],
+    ['init --force', () => initAt(fake.directory, { nodeCount: 1, mode: 'replace' })],
   ])('rejects %s, which creates files', async (_name, run) => {
     await expect(run()).rejects.toMatchObject({ code: 'OMNIKV_WRONG_USER' });
     expect(filesOfRoot()).toBe('');

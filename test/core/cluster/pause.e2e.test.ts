@@ -1,7 +1,7 @@
 /** Paused nodes, and the commands that act on them. */
 
 import { existsSync } from 'node:fs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { renderAdvice } from '../../../src/core/base/advice/index.ts';
 import {
@@ -16,14 +16,11 @@ import {
 } from '../../../src/core/cluster/index.ts';
 import { collectStatus, resolveSelectors, waitFor } from '../../../src/core/admin/index.ts';
 import { inspectNode } from '../../../src/core/cluster/processes/node-process.ts';
-import { FakeCluster } from '../../support/fake-cluster.ts';
+import { fakeCluster } from '../../support/fake-cluster.ts';
 import { until } from '../../support/until.ts';
 
-const made: FakeCluster[] = [];
-
 async function running(...pids: readonly number[]) {
-  const fake = await FakeCluster.create();
-  made.push(fake);
+  const fake = await fakeCluster();
   await startNodes(fake.cluster, { pids, readiness: 'none' });
   await until(async () => {
     const nodes = await Promise.all(pids.map((pid) => inspectNode(fake.cluster, pid)));
@@ -40,10 +37,6 @@ async function kindsOf(cluster: LocalCluster, pids = cluster.pids): Promise<read
 function outcomes(report: { readonly nodes: readonly { readonly outcome: string }[] }): string[] {
   return report.nodes.map((node) => node.outcome);
 }
-
-afterEach(async () => {
-  for (const fake of made.splice(0)) await fake.remove();
-});
 
 describe('pause and resume', () => {
   it('U7: shows in status, is undone by one command, and both are idempotent', async () => {

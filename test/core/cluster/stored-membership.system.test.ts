@@ -1,17 +1,12 @@
 /** The membership comes from the nodes, or from the files if no node responds. */
 
-import { afterEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { createNode, retireNode } from '../../../src/core/cluster/local-members.ts';
 import type { Configuration } from '../../../src/core/base/membership.ts';
 import type { NodeStatus } from '../../../src/core/store/wire/node-status.ts';
-import { FakeCluster } from '../../support/fake-cluster.ts';
+import { fakeCluster } from '../../support/fake-cluster.ts';
 import { newestConfiguration, standingOf } from '../../../src/core/admin/nodes/current-members.ts';
 import { membersByFiles } from '../../../src/core/cluster/directory/stored-membership.ts';
-
-let fake: FakeCluster | undefined;
-afterEach(async () => {
-  await fake?.remove();
-});
 
 function said(
   configurationId: number,
@@ -34,8 +29,7 @@ it('trusts the node that knows the latest membership change', () => {
 });
 
 it('counts the files if no node responds, and never more nodes than exist (M12)', async () => {
-  fake = await FakeCluster.create({ nodeCount: 1 });
-  const { cluster } = fake;
+  const { cluster } = await fakeCluster({ nodeCount: 1 });
   expect(await membersByFiles(cluster)).toMatchObject({ members: [1], writeQuorumSize: 1 });
   for (const pid of [2, 3]) createNode(cluster, { pid, members: [1] });
   expect(await membersByFiles(cluster)).toMatchObject({ members: [1, 2, 3], writeQuorumSize: 2 });

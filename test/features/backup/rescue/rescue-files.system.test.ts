@@ -4,16 +4,14 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { ClusterLayout } from '../../../../src/core/config/cluster-layout.ts';
 import { silentLogger } from '../../../../src/core/base/platform/node/file-logger.ts';
@@ -29,15 +27,15 @@ import {
   requireSwappable,
   RescueHold,
 } from '../../../../src/features/backup/rescue/rescue-hold.ts';
-import { initCluster } from '../../../../src/core/cluster/index.ts';
 import { placeAt } from '../../../../src/core/cluster/directory/find-cluster.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { initAt } from '../../../support/fake-cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const ADDRESS = { kind: 'tcp', host: '127.0.0.1', port: 16_664 } as const;
 
 function directoryWith(files: readonly string[], text = 'mine'): string {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-test-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = testDirectory();
   add(directory, files, text);
   return directory;
 }
@@ -58,30 +56,26 @@ async function rescue(directory: string): Promise<string | undefined> {
   requireSwappable(placeAt(directory, CLUSTER_FEATURES), { nodeCount: 1, sources: [] });
   const hold = await RescueHold.take(placeAt(directory, CLUSTER_FEATURES));
   try {
-    await initCluster({
-      features: CLUSTER_FEATURES,
-      directory: hold.staged.directory,
-      nodeCount: 1,
-      mode: 'new',
-    });
+    await initAt(hold.staged.directory, { nodeCount: 1 });
     return await hold.swap(() => undefined);
   } finally {
     await hold.release();
   }
 }
 
+/** What a node's start does about a rescue. */
+function start(directory: string) {
+  const options = { http: undefined, logger: silentLogger };
+  return awaitRescue(placeAt(directory, CLUSTER_FEATURES), options);
+}
+
 it('a rescue leaves all other files in data/ and data/rescue/, and so does the next start', async () => {
   const directory = directoryWith([]);
-  await initCluster({ features: CLUSTER_FEATURES, directory, nodeCount: 1, mode: 'new' });
+  await initAt(directory, { nodeCount: 1 });
   const others = ['rescue/node2/IDENTITY', 'rescue/new.txt', 'node1.bak/IDENTITY', 'node7/report'];
   add(join(directory, 'data'), others);
   expect(readdirSync((await rescue(directory))!)).toEqual(['config', 'node1']);
-  expect(
-    await awaitRescue(placeAt(directory, CLUSTER_FEATURES), {
-      http: undefined,
-      logger: silentLogger,
-    }),
-  ).toBe(false);
+  expect(await start(directory)).toBe(false);
   expect(filesIn(join(directory, 'data'))).toEqual(expect.arrayContaining(others));
   expect(readdirSync(join(directory, 'data/rescue'))).toEqual(['new.txt', 'node2']);
 });
@@ -90,19 +84,8 @@ it('a start discards the cluster that a killed rescue has staged', async () => {
   const directory = directoryWith(['data/rescue/old/config/node1.toml.12.tmp']);
   const network = { listen: ADDRESS, advertise: ADDRESS };
   const staged = join(directory, 'data/rescue/new');
-  await initCluster({
-    features: CLUSTER_FEATURES,
-    directory: staged,
-    nodeCount: 2,
-    mode: 'new',
-    network,
-  });
-  expect(
-    await awaitRescue(placeAt(directory, CLUSTER_FEATURES), {
-      http: undefined,
-      logger: silentLogger,
-    }),
-  ).toBe(true);
+  await initAt(staged, { nodeCount: 2, network });
+  expect(await start(directory)).toBe(true);
   expect(readdirSync(join(directory, 'data'))).toEqual([]);
 });
 
@@ -117,10 +100,7 @@ it.each([
 ])('a rescue refuses if %s is taken by %s, which a start keeps too', async (taken, file) => {
   const directory = directoryWith([file]);
   await expect(rescue(directory)).rejects.toThrow(`needs the name ${join(directory, taken)},`);
-  await awaitRescue(placeAt(directory, CLUSTER_FEATURES), {
-    http: undefined,
-    logger: silentLogger,
-  });
+  await start(directory);
   expect(filesIn(directory)).toEqual([file]);
 });
 
@@ -137,12 +117,7 @@ it('a rescue refuses to stage its cluster in the place of its source', () => {
 
 it('linked settings stay links, and lead to the settings of the rescued cluster', async () => {
   const [directory, shared] = [directoryWith([]), directoryWith([])];
-  const { clusterId } = await initCluster({
-    features: CLUSTER_FEATURES,
-    directory,
-    nodeCount: 1,
-    mode: 'new',
-  });
+  const { clusterId } = await initAt(directory, { nodeCount: 1 });
   const paths = ['cluster.toml', 'node1.toml'].map((name) => {
     const path = join(directory, 'config', name);
     writeFileSync(join(shared, name), readFileSync(path));
