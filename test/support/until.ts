@@ -14,7 +14,16 @@ import { sweep } from './sweep.ts';
  * loads run at full speed, and other parts of the release check may share the machine.
  */
 export const DEADLINE_MS = sweep({ part: 60_000, whole: 300_000 });
-const INTERVAL_MS = 5;
+const MIN_PAUSE_MS = 5;
+const MAX_PAUSE_MS = 250;
+
+/**
+ * A poll that runs a command would otherwise keep a core busy for the whole wait. The pause lets it
+ * use a quarter of the time, but prolongs no wait by more than a tenth.
+ */
+function pauseAfter(pollMs: number, waitedMs: number): number {
+  return Math.max(MIN_PAUSE_MS, Math.min(3 * pollMs, waitedMs / 10, MAX_PAUSE_MS));
+}
 
 /** Polls until the result is neither false nor undefined, and returns it. */
 export async function until<A>(
@@ -22,14 +31,16 @@ export async function until<A>(
   what: string | (() => string),
   timeoutMs = DEADLINE_MS,
 ): Promise<Exclude<A, false | undefined>> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const startMs = performance.now();
   for (;;) {
+    const askedMs = performance.now();
     const answer = await ask();
     if (answer !== false && answer !== undefined) return answer as Exclude<A, false | undefined>;
-    if (performance.now() > deadlineMs) {
+    const nowMs = performance.now();
+    if (nowMs - startMs > timeoutMs) {
       throw new Error(`waited in vain: ${typeof what === 'string' ? what : what()}`);
     }
-    await sleep(INTERVAL_MS);
+    await sleep(pauseAfter(nowMs - askedMs, nowMs - startMs));
   }
 }
 
