@@ -3,13 +3,14 @@
  * is lost. No node needs to run for these.
  */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { envelopeOf, runCli } from '../support/cli.ts';
 import type { CliOptions, CliResult } from '../support/cli.ts';
 import { TempCluster } from '../support/temp-cluster.ts';
+import { suiteDirectory } from '../support/temporary-directory.ts';
 
 const cluster = new TempCluster();
 afterAll(async () => await cluster.dispose());
@@ -115,13 +116,7 @@ async function runShared(args: readonly string[], options: CliOptions): Promise<
 }
 
 describe('a directory that is not a cluster', () => {
-  let root: string;
-  beforeAll(() => {
-    root = mkdtempSync(join(tmpdir(), 'omnikv-none-'));
-  });
-  afterAll(() => {
-    rmSync(root, { recursive: true, force: true });
-  });
+  const root = suiteDirectory();
 
   it.each([['status'], ['get', 'key'], ['destroy', '--yes'], ['verify', '--files'], ['config']])(
     'is reported as such: %s %s',

@@ -2,18 +2,13 @@
 
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment, withoutProgress } from '../support/cli.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { cliEnvironment, outputOf, RUN_JS, withoutProgress } from '../support/cli.ts';
 import { sweep } from '../support/sweep.ts';
-import { TempCluster } from '../support/temp-cluster.ts';
+import { runningCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 
-const cluster = new TempCluster();
-afterAll(async () => await cluster.dispose());
-beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
-});
+const cluster = runningCluster(3);
 
 interface Answered {
   readonly line: number;
@@ -29,14 +24,6 @@ async function batch(input: string | Uint8Array, ...args: readonly string[]) {
   const result = await cluster.run(['batch', ...args], { input });
   const answers = result.stdout.split('\n').slice(0, -1);
   return { ...result, answers: answers.map((line) => JSON.parse(line) as Answered) };
-}
-
-function spawnBatch(args: readonly string[] = []) {
-  return spawn(process.execPath, [RUN_JS, 'batch', ...args], {
-    cwd: cluster.directory,
-    env: cliEnvironment(),
-    stdio: ['pipe', 'pipe', 'pipe'],
-  });
 }
 
 describe('omnikv batch', () => {
@@ -103,18 +90,14 @@ describe('omnikv batch', () => {
   });
 
   it('keeps order per key and loses nothing while the leader is killed', async () => {
-    const child = spawnBatch(['--timeout', '20s']);
-    child.stdin.on('error', () => undefined);
-    const chunks: Buffer[] = [];
-    child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
-    const ended = new Promise((resolve) => child.on('close', resolve));
+    const running = cluster.begin('batch', '--timeout', '20s');
     const count = sweep({ part: 200, whole: 1_000 });
     const lines = Array.from({ length: count }, (_, at) => `put k${at % 50} ${at}\nincr sum\n`);
-    child.stdin.write(lines.slice(0, count / 2).join(''));
+    running.child.stdin.write(lines.slice(0, count / 2).join(''));
     await cluster.ok('crash', 'leader');
-    child.stdin.end(lines.slice(count / 2).join(''));
-    expect(await ended).toBe(0);
-    const answers = Buffer.concat(chunks).toString().split('\n').slice(0, -1);
+    running.child.stdin.end(lines.slice(count / 2).join(''));
+    expect(await running.status).toBe(0);
+    const answers = running.stdout.split('\n').slice(0, -1);
     expect(answers).toHaveLength(2 * count);
     expect(await cluster.ok('get', 'sum')).toBe(String(count));
     for (const key of [0, 49])
@@ -135,23 +118,13 @@ describe('omnikv batch', () => {
   });
 
   it('stops between operations on Ctrl-C, and says what was done', async () => {
-    const child = spawnBatch();
-    let stdout = '';
-    let stderr = '';
-    child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-    const ended = new Promise((resolve) => child.on('close', resolve));
-    child.stdin.write('put e 1\n');
-    await new Promise<void>((resolve) => {
-      child.stdout.on('data', (chunk: Buffer) => {
-        stdout += chunk.toString();
-        if (stdout.includes('\n')) resolve();
-      });
-    });
+    const running = cluster.begin('batch');
+    running.child.stdin.write('put e 1\n');
+    await running.printed('\n');
     // Standard input stays open, so only the signal can end the command.
-    child.kill('SIGINT');
-    expect(await ended).toBe(130);
-    expect(stderr).toContain('OMNIKV_INTERRUPTED 1 of 1 operations done');
-    expect(stdout).toContain('"ok":true');
+    expect(await running.stop('SIGINT')).toBe(130);
+    expect(running.stderr).toContain('OMNIKV_INTERRUPTED 1 of 1 operations done');
+    expect(running.stdout).toContain('"ok":true');
   });
 
   it('stops when its output is closed, and does not report success', async () => {
@@ -161,10 +134,8 @@ describe('omnikv batch', () => {
       cwd: cluster.directory,
       env: cliEnvironment(),
     });
-    let stderr = '';
-    child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
-    child.stdout.resume();
-    expect(await new Promise((resolve) => child.on('close', resolve))).toBe(130);
+    const { status, stderr } = await outputOf(child);
+    expect(status).toBe(130);
     expect(stderr).toMatch(/OMNIKV_INTERRUPTED \d+ of \d+ operations done/);
   });
 });
@@ -217,6 +188,7 @@ class Terminal {
       stdio: ['pipe', 'pipe', 'pipe'],
     });
     this.#child.stdout.on('data', (chunk: Buffer) => (this.#seen += chunk.toString()));
+    onTestFinished(() => void this.#child.kill('SIGKILL'));
   }
 
   /** Waits for the text in the output since the last wait. */
@@ -236,10 +208,6 @@ class Terminal {
     if (this.#child.exitCode !== null) return this.#child.exitCode;
     return await new Promise((resolve) => this.#child.on('close', resolve));
   }
-
-  end(): void {
-    this.#child.kill('SIGKILL');
-  }
 }
 
 describe.skipIf(!existsSync('/usr/bin/script'))('omnikv shell at a terminal', () => {
@@ -247,49 +215,41 @@ describe.skipIf(!existsSync('/usr/bin/script'))('omnikv shell at a terminal', ()
   it('responds, completes, cancels a line, keeps its history private, and exits', async () => {
     rmSync(state, { recursive: true, force: true });
     const terminal = new Terminal(state);
-    try {
-      await terminal.shows('omnikv> ');
-      terminal.types('put typed-key 41\r');
-      await terminal.shows('omnikv> ');
-      terminal.types('inc\t');
-      await terminal.shows('incr ');
-      terminal.types('typed\t');
-      await terminal.shows('typed-key');
-      terminal.types('\r');
-      await terminal.shows('42');
-      terminal.types('put typed-key 0');
-      await terminal.shows('put typed-key 0');
-      terminal.types('\x03');
-      await terminal.shows('^C');
-      await terminal.shows('omnikv> ');
-      terminal.types(' get typed-key\r');
-      await terminal.shows('42');
-      await terminal.shows('omnikv> ');
-      terminal.types('\x04');
-      expect(await terminal.status()).toBe(0);
-      const path = `${state}/omnikv/history`;
-      expect(readFileSync(path, 'utf8')).toBe('put typed-key 41\nincr typed-key \n');
-      expect(statSync(path).mode & 0o777).toBe(0o600);
-    } finally {
-      terminal.end();
-    }
+    await terminal.shows('omnikv> ');
+    terminal.types('put typed-key 41\r');
+    await terminal.shows('omnikv> ');
+    terminal.types('inc\t');
+    await terminal.shows('incr ');
+    terminal.types('typed\t');
+    await terminal.shows('typed-key');
+    terminal.types('\r');
+    await terminal.shows('42');
+    terminal.types('put typed-key 0');
+    await terminal.shows('put typed-key 0');
+    terminal.types('\x03');
+    await terminal.shows('^C');
+    await terminal.shows('omnikv> ');
+    terminal.types(' get typed-key\r');
+    await terminal.shows('42');
+    await terminal.shows('omnikv> ');
+    terminal.types('\x04');
+    expect(await terminal.status()).toBe(0);
+    const path = `${state}/omnikv/history`;
+    expect(readFileSync(path, 'utf8')).toBe('put typed-key 41\nincr typed-key \n');
+    expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
   it('outlives a restart of the whole cluster', async () => {
     const terminal = new Terminal(state);
-    try {
-      await terminal.shows('omnikv> ');
-      terminal.types('put lasting 5\r');
-      await terminal.shows('omnikv> ');
-      await cluster.ok('restart');
-      terminal.types('get lasting\r');
-      await terminal.shows('5');
-      await terminal.shows('omnikv> ');
-      terminal.types('exit\r');
-      expect(await terminal.status()).toBe(0);
-    } finally {
-      terminal.end();
-    }
+    await terminal.shows('omnikv> ');
+    terminal.types('put lasting 5\r');
+    await terminal.shows('omnikv> ');
+    await cluster.ok('restart');
+    terminal.types('get lasting\r');
+    await terminal.shows('5');
+    await terminal.shows('omnikv> ');
+    terminal.types('exit\r');
+    expect(await terminal.status()).toBe(0);
   });
 });
 

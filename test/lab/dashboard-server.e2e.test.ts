@@ -2,7 +2,6 @@
  * `omnikv dashboard` without a browser: its address, its commands on real nodes, and how it exits.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -13,41 +12,24 @@ import type {
   DashboardUpdate,
   UpdatesResponse,
 } from '../../src/lab/dashboard/api-types.ts';
-import { cliEnvironment, RUN_JS } from '../support/cli.ts';
-import { TempCluster } from '../support/temp-cluster.ts';
+import { RunningCommand } from '../support/running-command.ts';
+import { runningCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 import { getWords, putWords } from '../../src/lab/page/state/commands.ts';
 
-const cluster = new TempCluster();
-const running = new Set<Run>();
-
-beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
-});
-afterAll(async () => await cluster.dispose());
+const cluster = runningCluster(3);
+const running: Run[] = [];
 
 async function endAll(): Promise<void> {
-  for (const run of running) await run.end('SIGKILL');
+  for (const run of running.splice(0)) await run.stop('SIGKILL');
 }
 
 /** One run of the command, and a page that has its token. */
-class Run {
-  readonly #child: ChildProcess;
-  readonly #status: Promise<number | null>;
-  stdout = '';
-  stderr = '';
-
-  constructor(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
-    this.#child = spawn(process.execPath, [RUN_JS, 'dashboard', ...args], {
-      cwd: cluster.directory,
-      env: cliEnvironment({ DISPLAY: '', WAYLAND_DISPLAY: '', ...environment }),
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    this.#child.stdout?.on('data', (chunk: Buffer) => (this.stdout += chunk.toString()));
-    this.#child.stderr?.on('data', (chunk: Buffer) => (this.stderr += chunk.toString()));
-    this.#status = new Promise((resolve) => this.#child.on('close', resolve));
-    running.add(this);
+class Run extends RunningCommand {
+  constructor(args: readonly string[], variables: Readonly<Record<string, string>> = {}) {
+    const environment = { DISPLAY: '', WAYLAND_DISPLAY: '', ...variables };
+    super(['dashboard', ...args], { cwd: cluster.directory, environment });
+    running.push(this);
   }
 
   async url(): Promise<string> {
@@ -55,12 +37,6 @@ class Run {
       () => /http:[^\s"]+/.exec(this.stdout)?.[0],
       () => this.stderr,
     );
-  }
-
-  async end(signal: NodeJS.Signals): Promise<number | null> {
-    this.#child.kill(signal);
-    running.delete(this);
-    return await this.#status;
   }
 
   async ask<Answer>(method: string, path: string, body?: object): Promise<Answer> {
@@ -188,7 +164,7 @@ describe('a running dashboard', () => {
     await run.laterUpdate(({ writers }) =>
       writers.every(({ outcomes }) => outcomes.at(-1) === 'done'),
     );
-    expect(await run.end('SIGINT')).toBe(0);
+    expect(await run.stop('SIGINT')).toBe(0);
     expect(await cluster.ok('scan', 'omnikv.dashboard/', '--keys')).toBe('');
   });
 });
@@ -208,7 +184,7 @@ describe('the start and the end of a dashboard', () => {
     expect(await cluster.ok('get', 'shown')).toBe('1');
     await cluster.ok('del', 'shown');
     const url = await run.url();
-    await run.end('SIGINT');
+    await run.stop('SIGINT');
     expect(await new Run(['--no-open']).url()).not.toContain(url.split('#')[1]);
   });
 
@@ -217,14 +193,14 @@ describe('the start and the end of a dashboard', () => {
     await run.ask('POST', '/api/writers', { nodes: [3] });
     await run.update(({ writers }) => writers.some(({ outcomes }) => outcomes.includes('done')));
     const url = await run.url();
-    await run.end('SIGKILL');
+    await run.stop('SIGKILL');
     expect(await cluster.okOnce('status')).toContain('3 of 3');
     expect(statSync(cluster.path('run/dashboard.json')).mode & 0o777).toBe(0o600);
     const next = new Run(['--no-open', '--json']);
     expect(await next.url()).toBe(url);
     // The restart deletes the key that the writer left behind.
     await until(async () => (await cluster.ok('scan', 'omnikv.dashboard/')) === '', 'no key');
-    expect(await next.end('SIGTERM')).toBe(0);
+    expect(await next.stop('SIGTERM')).toBe(0);
     const [first = '', last = ''] = next.stdout.split('\n');
     expect(JSON.parse(first)).toMatchObject({ url });
     expect(JSON.parse(last)).toMatchObject({ ok: true, url });
@@ -284,6 +260,6 @@ describe('the start and the end of a dashboard', () => {
     await until(() => /Ctrl-C stops|OMNIKV_/.test(run.stderr), 'a note or an error');
     expect(run.stderr).toContain(note);
     expect(run.stderr.includes('no browser')).toBe(name === 'no browser');
-    expect(await run.end('SIGTERM')).toBe(0);
+    expect(await run.stop('SIGTERM')).toBe(0);
   });
 });

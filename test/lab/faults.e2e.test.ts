@@ -3,12 +3,10 @@
  * confirm that they did no harm.
  */
 
-import { spawn, type ChildProcess } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { parseBallot } from '../../src/core/log/omnipaxos/model/ballot.ts';
-import { RUN_JS, cliEnvironment } from '../support/cli.ts';
 import { IS_WHOLE_SWEEP } from '../support/sweep.ts';
-import { TempCluster } from '../support/temp-cluster.ts';
+import { runningCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 
 interface NodeJson {
@@ -21,13 +19,7 @@ interface NodeJson {
 const NODE_COUNT = IS_WHOLE_SWEEP ? 5 : 3;
 const LAST = String(NODE_COUNT);
 
-const cluster = new TempCluster();
-afterAll(async () => await cluster.dispose());
-
-beforeAll(async () => {
-  await cluster.ok('init', '--nodes', LAST);
-  await cluster.ok('start');
-});
+const cluster = runningCluster(NODE_COUNT);
 
 async function statesOf(): Promise<string> {
   const { nodes } = await cluster.json('status');
@@ -40,37 +32,6 @@ async function ballotN(): Promise<number> {
 }
 
 const ALL_RUN = Array(NODE_COUNT).fill('running').join(' ');
-
-interface Running {
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | null>;
-  /** Resolves when standard output contains the text. */
-  readonly shows: (text: string) => Promise<void>;
-}
-
-/** Starts the command in its own process, for tests of signals and pipes. */
-function begin(...args: readonly string[]): Running {
-  const options = { cwd: cluster.directory, env: cliEnvironment() };
-  const child = spawn(process.execPath, [RUN_JS, ...args], { ...options, stdio: 'pipe' });
-  let output = '';
-  const waiting = new Set<() => void>();
-  child.stdout.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
-    for (const look of waiting) look();
-  });
-  child.stderr.resume();
-  const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
-  const shows = async (text: string) =>
-    await new Promise<void>((resolve, reject) => {
-      const look = (): void => {
-        if (output.includes(text)) resolve();
-      };
-      waiting.add(look);
-      look();
-      void ended.then(() => reject(new Error(`${text} was not shown: ${output}`)));
-    });
-  return { child, ended, shows };
-}
 
 const BRIEF = ['--concurrency', '8', '--keys', '20', '--duration', '200ms'];
 
@@ -159,11 +120,10 @@ describe('pause and resume', () => {
   it('a timed pause ends after its duration, or at once on Ctrl-C', async () => {
     expect(await cluster.ok('pause', '1', '3', '--for', '50ms')).toMatch(/node 3 resumed$/);
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      const pause = begin('pause', '2', '--for', '1m');
-      await pause.shows('node 2 paused');
+      const pause = cluster.begin('pause', '2', '--for', '1m');
+      await pause.printed('node 2 paused');
       expect(await statesOf()).toContain('paused');
-      pause.child.kill(signal);
-      expect(await pause.ended).toBe(130);
+      expect(await pause.stop(signal)).toBe(130);
     }
     expect(await statesOf()).toBe(ALL_RUN);
   });
@@ -183,15 +143,14 @@ describe('pause and resume', () => {
 describe('restart', () => {
   it('starts what it has stopped, also when it is interrupted', async () => {
     const before = cluster.livingProcesses();
-    const restart = begin('restart');
+    const restart = cluster.begin('restart');
     await until(
       () =>
         cluster.livingProcesses().some((osPid) => !before.includes(osPid)) ||
         cluster.livingProcesses().length < before.length,
       'a node that stops',
     );
-    restart.child.kill('SIGTERM');
-    expect(await restart.ended).toBe(130);
+    expect(await restart.stop('SIGTERM')).toBe(130);
     await cluster.statusOnce(0);
   });
 });
@@ -225,15 +184,14 @@ describe('chaos', () => {
   );
 
   it('undoes its faults even if it is interrupted or its output is closed', async () => {
-    const interrupted = begin('chaos', '--mix', 'pause', '--seed', '7');
-    await interrupted.shows('pause node');
-    interrupted.child.kill('SIGTERM');
-    expect(await interrupted.ended).toBe(130);
+    const interrupted = cluster.begin('chaos', '--mix', 'pause', '--seed', '7');
+    await interrupted.printed('pause node');
+    expect(await interrupted.stop('SIGTERM')).toBe(130);
     expect(await statesOf()).toBe(ALL_RUN);
-    const unread = begin('chaos', '--mix', 'crash', '--seed', '8');
-    await unread.shows('crash node');
-    unread.child.stdout?.destroy();
-    await unread.ended;
+    const unread = cluster.begin('chaos', '--mix', 'crash', '--seed', '8');
+    await unread.printed('crash node');
+    unread.child.stdout.destroy();
+    await unread.status;
     expect(await statesOf()).toBe(ALL_RUN);
   });
 

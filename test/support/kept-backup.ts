@@ -5,22 +5,17 @@ import { onTestFinished, vi } from 'vitest';
 import type { BackupOverview } from '../../src/features/backup/admin/backup-overview.ts';
 import { MockBucket, type Behaviour } from './mock-bucket.ts';
 import { S3_KEYS, useS3Endpoint } from './s3-server.ts';
-import { TempCluster } from './temp-cluster.ts';
+import { testCluster, type TempCluster } from './temp-cluster.ts';
 import { pace, until } from './until.ts';
 
-/** Stops the nodes first, because `destroy` waits for 15 s if they remember an archiver that has gone. */
+/** Disposes of the clusters in this order, because one may write its archive into a later one. */
 export async function discard(...clusters: readonly TempCluster[]): Promise<void> {
-  for (const cluster of clusters) {
-    await cluster.run(['stop']);
-    await cluster.dispose();
-  }
+  for (const cluster of clusters) await cluster.dispose();
 }
 
 /** An empty directory for one test, with space beside it for an archive. */
 export function newCluster(): TempCluster {
-  const cluster = new TempCluster('c');
-  onTestFinished(() => discard(cluster));
-  return cluster;
+  return testCluster('c');
 }
 
 /** Points the AWS variables at a new mock until the test ends. A cluster that is created later ends first. */

@@ -8,11 +8,12 @@
 import { mkdtempSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { processesOf } from '../../scripts/support/processes.js';
 import { envelopeOf, runCli } from './cli.ts';
 import type { CliOptions, CliResult, Envelope } from './cli.ts';
 import { patiently } from './patient-timeout.ts';
+import { RunningCommand } from './running-command.ts';
 import { until } from './until.ts';
 
 export class TempCluster {
@@ -40,6 +41,13 @@ export class TempCluster {
   /** For tests of the command line's syntax, its default timeouts, and its short path. */
   async runAsTyped(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
     return await runCli(args, { cwd: this.directory, process: this.#process, ...options });
+  }
+
+  /** Starts a command as typed, and kills it if it still runs when the test ends. */
+  begin(...args: readonly string[]): RunningCommand {
+    const command = new RunningCommand(args, { cwd: this.directory });
+    onTestFinished(() => void command.child.kill('SIGKILL'));
+    return command;
   }
 
   /**
@@ -110,6 +118,8 @@ export class TempCluster {
   }
 
   async dispose(): Promise<void> {
+    // While the nodes run, `destroy` waits for their archive, and for 15 s if its archiver has gone.
+    await this.runAsTyped(['stop', '--force']);
     await this.run(['destroy', '--yes']);
     for (const osPid of this.livingProcesses()) process.kill(osPid, 'SIGKILL');
     rmSync(this.root, { recursive: true, force: true });
@@ -121,4 +131,22 @@ export class TempCluster {
       .filter(({ command }) => command.includes('server/main'))
       .map(({ osPid }) => osPid);
   }
+}
+
+/** An empty directory for a test or its `beforeEach`. */
+export function testCluster(name = ''): TempCluster {
+  const cluster = new TempCluster(name);
+  onTestFinished(() => cluster.dispose());
+  return cluster;
+}
+
+/** A cluster that runs during all tests of a file or a `describe` block. */
+export function runningCluster(nodeCount: number): TempCluster {
+  const cluster = new TempCluster();
+  beforeAll(async () => {
+    await cluster.ok('init', '--nodes', String(nodeCount));
+    await cluster.ok('start');
+  });
+  afterAll(() => cluster.dispose());
+  return cluster;
 }

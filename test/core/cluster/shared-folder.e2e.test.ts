@@ -2,21 +2,17 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
 import { systemKind } from '../../../src/core/base/platform/system.ts';
 import { envelopeOf } from '../../support/cli.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
+import { testCluster, type TempCluster } from '../../support/temp-cluster.ts';
 
 let cluster: TempCluster;
 
 beforeEach(async () => {
-  cluster = new TempCluster();
+  cluster = testCluster();
   await cluster.ok('init', '--nodes', '1');
-});
-
-afterEach(async () => {
-  await cluster.dispose();
 });
 
 function loading(name: string): string {

@@ -1,7 +1,5 @@
 /** An application that shares the cluster's directory must not be restarted by its file watcher. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 
@@ -11,8 +9,7 @@ import {
 } from '../../../src/features/backup/cluster/backups-file.ts';
 import { nodeFileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
-import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
+import { testCluster, type TempCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
 /** What nodemon, with or without ts-node, and Python's reloaders watch by default. */
@@ -29,20 +26,9 @@ function watchedFiles(cluster: TempCluster): Record<string, bigint> {
 
 /** Returns a function that runs the dashboard's test writers at exactly the given nodes. */
 async function startDashboard(cluster: TempCluster) {
-  const child = spawn(process.execPath, [RUN_JS, 'dashboard', '--no-open'], {
-    cwd: cluster.directory,
-    env: cliEnvironment(),
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  const closed = once(child, 'close');
-  onTestFinished(async () => {
-    child.kill('SIGKILL');
-    await closed;
-  });
-  let output = '';
-  child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  const dashboard = cluster.begin('dashboard', '--no-open');
   const [, address, token] = await until(
-    () => /(http:\S+)\/#(\S+)\s/.exec(output) ?? undefined,
+    () => /(http:\S+)\/#(\S+)\s/.exec(dashboard.stdout) ?? undefined,
     'its address',
   );
   return async (nodes: readonly number[]): Promise<void> => {
@@ -60,8 +46,7 @@ async function startDashboard(cluster: TempCluster) {
 }
 
 it('nodes, a gateway, an archiver and the dashboard change no watched file while they run', async () => {
-  const cluster = new TempCluster();
-  onTestFinished(() => cluster.dispose());
+  const cluster = testCluster();
   await cluster.ok('init', '--nodes', '3', '--redis');
   await cluster.ok('start');
   const archiver = new ArchiverProcess(cluster.path('archive'), ['--dir', cluster.directory]);

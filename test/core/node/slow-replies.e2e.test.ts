@@ -1,38 +1,24 @@
 /** A slow reply or an election only delays a command that sends many requests (G79). */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 
-import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
-import { until } from '../../support/until.ts';
+import { type RunningCommand } from '../../support/running-command.ts';
+import { runningCluster } from '../../support/temp-cluster.ts';
 
-const cluster = new TempCluster();
-afterAll(async () => await cluster.dispose());
+const cluster = runningCluster(3);
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
   for (const key of ['old:1', 'kept']) await cluster.ok('put', key, '1');
   writeFileSync(cluster.path('keys.csv'), 'key,value\ncsv,1\n');
   writeFileSync(cluster.path('lines'), 'put line 1\n');
 });
 
-function start(line: string) {
-  const options = { cwd: cluster.directory, env: cliEnvironment() };
-  const child = spawn(process.execPath, [RUN_JS, ...line.split(' ')], options);
-  const seen = { stdout: '', stderr: '' };
-  child.stdout.on('data', (chunk: Buffer) => (seen.stdout += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (seen.stderr += chunk.toString()));
-  const status = once(child, 'close').then(([code]) => code as number);
-  return { line, child, seen, status };
-}
+const start = (line: string) => cluster.begin(...line.split(' '));
 
 async function startAndIncrement(line: string, key: string) {
   const command = start(line);
   command.child.stdin.write(`incr ${key}\n`);
-  await until(() => command.seen.stdout !== '', `the first result of ${line}`);
+  await command.printed(/./);
   return command;
 }
 
@@ -43,15 +29,16 @@ async function startAndIncrement(line: string, key: string) {
 const holdReplies = () => cluster.ok('cut', '1-2', '1-3', '2-3');
 
 /** Heals the cluster after more than 5 s, and expects that the commands then succeed. */
-async function expectToOutlast(commands: readonly ReturnType<typeof start>[]): Promise<void> {
+async function expectToOutlast(commands: readonly RunningCommand[]): Promise<void> {
   // This command starts last, so the others have waited about as long. It also shows that --timeout holds.
   const { status: timedOut, error } = await cluster.json('usage', '--timeout', '8s');
   await cluster.ok('heal');
   expect(timedOut).toBe(69);
   expect(error?.code).not.toBe('OMNIKV_UNREACHABLE');
-  for (const { line, status, seen } of commands) {
-    expect(await status, `${line}: ${seen.stderr}`).toBe(0);
-    expect(seen.stderr).not.toMatch(/compared nothing|cannot tell/);
+  for (const command of commands) {
+    const line = command.child.spawnargs.slice(2).join(' ');
+    expect(await command.status, `${line}: ${command.stderr}`).toBe(0);
+    expect(command.stderr).not.toMatch(/compared nothing|cannot tell/);
   }
 }
 
@@ -86,6 +73,6 @@ it('a batch outlasts the restart of the cluster, and applies each write once', a
   await cluster.ok('crash', 'all');
   batch.child.stdin.end('incr c\n'.repeat(100));
   await cluster.ok('recover');
-  expect(await batch.status, batch.seen.stderr).toBe(0);
+  expect(await batch.status, batch.stderr).toBe(0);
   expect(await cluster.ok('get', 'c')).toBe('201');
 });

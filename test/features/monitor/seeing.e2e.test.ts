@@ -1,52 +1,14 @@
 /** Observing a real cluster with status, top and why, while nodes go down and links are cut. */
 
-import { spawn, type ChildProcess } from 'node:child_process';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { RUN_JS, cliEnvironment } from '../../support/cli.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { runningCluster } from '../../support/temp-cluster.ts';
 
-const cluster = new TempCluster();
-beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
-});
+const cluster = runningCluster(3);
 beforeEach(async () => {
   await cluster.ok('heal');
   await cluster.ok('recover');
   await cluster.ok('wait', '--for', 'synced');
 });
-afterEach(() => {
-  for (const child of watching.splice(0)) child.kill('SIGKILL');
-});
-afterAll(async () => await cluster.dispose());
-
-const watching: ChildProcess[] = [];
-
-/** A command that runs until it is interrupted. */
-class Watching {
-  readonly #child;
-  #output = '';
-
-  constructor(...args: readonly string[]) {
-    this.#child = spawn(process.execPath, [RUN_JS, ...args], {
-      cwd: cluster.directory,
-      env: cliEnvironment(),
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    watching.push(this.#child);
-    this.#child.stdout.on('data', (chunk: Buffer) => (this.#output += chunk.toString()));
-  }
-
-  async shows(text: RegExp): Promise<void> {
-    await expect.poll(() => this.#output, { timeout: 60_000 }).toMatch(text);
-  }
-
-  async interrupt(): Promise<number | null> {
-    const ended = new Promise<number | null>((resolve) => this.#child.on('close', resolve));
-    this.#child.kill('SIGINT');
-    return await ended;
-  }
-}
 
 /** Retries until the output matches, which may take a few heartbeat rounds. */
 async function eventually(args: readonly string[], text: RegExp): Promise<void> {
@@ -61,28 +23,28 @@ async function leader(): Promise<number> {
 describe('top', () => {
   it('reports nodes that go down and return, and the new leader with the reason', async () => {
     const old = await leader();
-    const top = new Watching('top', '--interval', '100ms');
-    await top.shows(new RegExp(`node ${old} leads`));
+    const top = cluster.begin('top', '--interval', '100ms');
+    await top.printed(new RegExp(`node ${old} leads`));
     await cluster.ok('crash', String(old));
-    await top.shows(new RegExp(`node ${old} is down`));
+    await top.printed(new RegExp(`node ${old} is down`));
     // One event, or two if a poll fell in between. At first the node may only be unresponsive.
     const why = '(?:is down|does not answer)';
     const atOnce = `node \\d leads in ballot \\d+ after node ${old}, which ${why}`;
     const inSteps = `node ${old} no longer leads: it ${why}[^]*node \\d leads in ballot`;
-    await top.shows(new RegExp(`${atOnce}|${inSteps}`));
+    await top.printed(new RegExp(`${atOnce}|${inSteps}`));
     await cluster.ok('recover');
-    await top.shows(new RegExp(`node ${old} is back`));
-    expect(await top.interrupt()).toBe(0);
+    await top.printed(new RegExp(`node ${old} is back`));
+    expect(await top.stop('SIGINT')).toBe(0);
   });
 
   it('reports links that are cut and healed, and exits after --for with a summary', async () => {
-    const top = new Watching('top', '--interval', '100ms');
-    await top.shows(/leads/);
+    const top = cluster.begin('top', '--interval', '100ms');
+    await top.printed(/leads/);
     await cluster.ok('cut', '1>2');
-    await top.shows(/link 1>2 cut/);
+    await top.printed(/link 1>2 cut/);
     await cluster.ok('heal');
-    await top.shows(/link 1>2 healed/);
-    expect(await top.interrupt()).toBe(0);
+    await top.printed(/link 1>2 healed/);
+    expect(await top.stop('SIGINT')).toBe(0);
     // Each event is a separate line, and events caused by the cut may still arrive.
     const { stdout } = await cluster.run([
       'top',
