@@ -11,7 +11,7 @@ import { sendSignal } from '../../src/cli/job/job-processes.ts';
 import { machine } from '../../src/core/base/platform/machine.ts';
 import { cliEnvironment, RUN_JS } from '../support/cli.ts';
 import { codeBlocks } from '../support/console-examples.ts';
-import { TempCluster } from '../support/temp-cluster.ts';
+import { runningCluster } from '../support/temp-cluster.ts';
 import { until } from '../support/until.ts';
 
 const HAS_SCRIPT = spawnSync('script', ['--version']).status === 0;
@@ -23,23 +23,18 @@ perl -e 'setpgrp; exec @ARGV' sh worker group &
 sh worker child & wait`;
 const WORKERS = ['orphan', 'bare', 'group', 'child'];
 
-const cluster = new TempCluster();
+const cluster = runningCluster(1);
 const runs: Run[] = [];
 let kv: Kv;
 
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '1');
-  await cluster.ok('start');
   kv = await connect({ dir: cluster.directory, deadlineMs: 60_000 });
   mkdirSync(cluster.path('bin'));
   const launcher = `#!/bin/sh\necho $$ > "\${AS:-omnikv}.pid"\nexec '${process.execPath}' '${RUN_JS}' "$@"\n`;
   writeFileSync(cluster.path('bin', 'omnikv'), launcher, { mode: 0o755 });
 });
 afterEach(() => runs.at(-1)?.kill());
-afterAll(async () => {
-  await kv.close();
-  await cluster.dispose();
-});
+afterAll(() => kv.close());
 
 /** A shell command in a directory of its own. `$LOCK` is a lock that no other test uses. */
 class Run {
@@ -144,6 +139,7 @@ describe.each([false, true])('at a terminal: %s', (isAtTerminal) => {
     await run.signal('SIGCONT');
     expect(await run.written('status')).toBe('69');
     expect(living(pids)).toEqual([]);
+    await until(() => run.output.includes('OMNIKV_LOCK_LOST'), 'the error');
   });
 
   test('a command that ends by itself leaves its background processes running', async () => {

@@ -2,19 +2,16 @@
  * Standard streams, signals, and what a command loads.
  */
 
-import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { RUN_JS, cliEnvironment, runCli, withoutProgress } from '../support/cli.ts';
-import { TempCluster } from '../support/temp-cluster.ts';
+import { runningCluster } from '../support/temp-cluster.ts';
+import { testDirectory } from '../support/temporary-directory.ts';
 
-const cluster = new TempCluster();
-afterAll(async () => await cluster.dispose());
+const cluster = runningCluster(1);
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '1');
-  await cluster.ok('start');
   await cluster.ok('put', 'key', '5');
   await cluster.ok('put', 'n', '1');
 });
@@ -34,15 +31,9 @@ function shell(script: string) {
 describe('standard streams', () => {
   it('standard input is not read unless - asks for it', async () => {
     // The pipe stays open: a command that read it would hang, or take the line for an argument.
-    const child = spawn(process.execPath, [RUN_JS, 'put', 'key'], {
-      cwd: cluster.directory,
-      env: cliEnvironment(),
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
-    child.stdin.write('7\n');
-    const status = await new Promise((resolve) => child.on('exit', resolve));
-    child.stdin.destroy();
-    expect(status).toBe(64);
+    const put = cluster.begin('put', 'key');
+    put.child.stdin.write('7\n');
+    expect(await put.status).toBe(64);
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
 
@@ -173,58 +164,28 @@ describe('a closed output pipe', () => {
 });
 
 describe('Ctrl-C', () => {
-  async function interrupt(args: readonly string[], ready: RegExp) {
-    const child = spawn(process.execPath, [RUN_JS, ...args], {
-      cwd: cluster.directory,
-      env: cliEnvironment(),
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    let output = '';
-    const isReady = new Promise<void>((resolve) => {
-      const look = (chunk: Buffer): void => {
-        output += chunk.toString();
-        if (ready.test(output)) resolve();
-      };
-      child.stdout.on('data', look);
-      child.stderr.on('data', look);
-    });
-    await isReady;
-    child.kill('SIGINT');
-    const status = await new Promise((resolve) => child.on('close', resolve));
-    return { status, output };
-  }
-
   it('ends a waiting command with 130', async () => {
-    const result = await interrupt(['wait', '--for', 'node=1:down', '--timeout', '30s'], /waiting/);
-    expect(result.output).toContain('OMNIKV_INTERRUPTED');
-    expect(result.status).toBe(130);
+    const wait = cluster.begin('wait', '--for', 'node=1:down', '--timeout', '30s');
+    await wait.printed('waiting', 'output');
+    expect(await wait.stop('SIGINT')).toBe(130);
+    expect(wait.output).toContain('OMNIKV_INTERRUPTED');
   });
 
   it('ends logs -f with 0, because that is the normal way to stop it', async () => {
-    expect((await interrupt(['logs', '-f'], /node1/)).status).toBe(0);
-  });
-
-  it('stops the nodes of start --foreground', async () => {
-    await cluster.ok('stop');
-    const result = await interrupt(['start', '--foreground'], /nodes run/);
-    expect(result.status).toBe(0);
-    expect(cluster.livingProcesses()).toEqual([]);
-    await cluster.ok('start');
+    const logs = cluster.begin('logs', '-f');
+    await logs.printed('node1');
+    expect(await logs.stop('SIGINT')).toBe(0);
   });
 });
 
 describe('start-up', () => {
   /** What the command loaded, as V8 reports it. */
   async function loadedBy(args: readonly string[]): Promise<string> {
-    const directory = mkdtempSync(join(tmpdir(), 'omnikv-loads-'));
-    try {
-      const result = await cluster.run(args, { environment: { NODE_V8_COVERAGE: directory } });
-      expect(result.status).toBe(0);
-      const files = readdirSync(directory).map((name) => readFileSync(join(directory, name)));
-      return Buffer.concat(files).toString();
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
-    }
+    const directory = testDirectory();
+    const result = await cluster.run(args, { environment: { NODE_V8_COVERAGE: directory } });
+    expect(result.status).toBe(0);
+    const files = readdirSync(directory).map((name) => readFileSync(join(directory, name)));
+    return Buffer.concat(files).toString();
   }
 
   it('does not look for TypeScript under the NODE_ENV=test that test runners set', async () => {

@@ -1,54 +1,25 @@
 /** Watches and locks on a real cluster: from programs, from the command line, and in their guide. */
 
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { connect, type Kv } from '../../../src/client.ts';
+import { cliEnvironment, outputOf } from '../../support/cli.ts';
+import { runningCluster } from '../../support/temp-cluster.ts';
 import { follow, track } from '../api/virtual-cluster.ts';
 import { readRoot, ROOT } from '../../style/sources.ts';
-import { cliEnvironment, RUN_JS } from '../../support/cli.ts';
 import { Examples } from '../../support/examples.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
 import { pace, until } from '../../support/until.ts';
 
-const cluster = new TempCluster();
-const children: ChildProcess[] = [];
+const cluster = runningCluster(3);
 let kv: Kv;
 
 beforeAll(async () => {
-  await cluster.ok('init', '--nodes', '3');
-  await cluster.ok('start');
   kv = await connect({ dir: cluster.directory, deadlineMs: 60_000 });
 });
-afterEach(() => {
-  for (const child of children.splice(0)) child.kill('SIGKILL');
-});
-afterAll(async () => {
-  await kv.close();
-  await cluster.dispose();
-});
+afterAll(() => kv.close());
 
-function start(args: readonly string[], cwd = cluster.directory) {
-  const env = cliEnvironment({ OMNIKV_DIR: cluster.directory });
-  const child = spawn(process.execPath, args, { cwd, env });
-  children.push(child);
-  const output = { stdout: '', stderr: '' };
-  child.stdout.on('data', (chunk) => (output.stdout += chunk));
-  child.stderr.on('data', (chunk) => (output.stderr += chunk));
-  return {
-    child,
-    output,
-    status: once(child, 'close').then(([status]) => status as number | null),
-    printed: (text: string) =>
-      until(
-        () => output.stdout.includes(text),
-        () => JSON.stringify(output),
-      ),
-  };
-}
-
-const omnikv = (...args: readonly string[]) => start([RUN_JS, ...args]);
 const tickets = async (name: string) =>
   (await cluster.json('lock', 'list', name)).tickets as unknown[];
 
@@ -97,15 +68,18 @@ describe('a program', () => {
       const { isHeld } = lock;
       const error = await kv.transaction().ifHeld(lock).put('owner', 'old').commit().catch((error) => error);
       console.log(isHeld, error.code);`;
-    const holder = start(['--input-type=module', '--eval', program], ROOT);
-    await holder.printed('held');
-    holder.child.kill('SIGSTOP');
+    const env = cliEnvironment({ OMNIKV_DIR: cluster.directory });
+    const args = ['--input-type=module', '--eval', program];
+    const holder = spawn(process.execPath, args, { cwd: ROOT, env });
+    onTestFinished(() => void holder.kill('SIGKILL'));
+    const ended = outputOf(holder);
+    await once(holder.stdout, 'data');
+    holder.kill('SIGSTOP');
     const lock = await kv.lock('paused', { ttlMs: 60_000 });
     await kv.transaction().ifHeld(lock).put('owner', 'new').commit();
-    holder.child.stdin.end('go');
-    holder.child.kill('SIGCONT');
-    expect(await holder.status).toBe(0);
-    expect(holder.output.stdout).toBe('held\nfalse OMNIKV_LOCK_LOST\n');
+    holder.stdin.end('go');
+    holder.kill('SIGCONT');
+    expect(await ended).toMatchObject({ status: 0, stdout: 'held\nfalse OMNIKV_LOCK_LOST\n' });
     expect(await kv.get('owner')).toBe('new');
     await lock.release();
   });
@@ -114,7 +88,7 @@ describe('a program', () => {
 describe('omnikv watch', () => {
   it('prints the state and the changes, with escaped text, until Ctrl-C', async () => {
     const first = await kv.put('w:a', 5n);
-    const watch = omnikv('watch', 'w:', '--state');
+    const watch = cluster.begin('watch', 'w:', '--state');
     await watch.printed('synced');
     const { version } = await kv
       .transaction()
@@ -122,9 +96,8 @@ describe('omnikv watch', () => {
       .delete('w:a')
       .commit();
     await watch.printed('expire');
-    watch.child.kill('SIGINT');
-    expect(await watch.status).toBe(130);
-    expect(watch.output.stdout.split('\n')).toEqual([
+    expect(await watch.stop('SIGINT')).toBe(130);
+    expect(watch.stdout.split('\n')).toEqual([
       'reset',
       `${first.version} put w:a 5`,
       expect.stringMatching(/^synced \d+$/),
@@ -137,20 +110,20 @@ describe('omnikv watch', () => {
 
   it('exits after --count changes, not counting the current keys', async () => {
     await kv.put('c:a', 1n);
-    const watch = omnikv('watch', 'c:', '--state', '--count', '2');
+    const watch = cluster.begin('watch', 'c:', '--state', '--count', '2');
     await watch.printed('synced');
     await kv.transaction().delete('c:a').put('c:b', 2n).put('c:c', 3n).commit();
     expect(await watch.status).toBe(0);
-    expect(watch.output.stdout).toMatch(/synced \d+\n\d+ delete c:a\n\d+ put c:b 2\n$/);
+    expect(watch.stdout).toMatch(/synced \d+\n\d+ delete c:a\n\d+ put c:b 2\n$/);
     expect((await cluster.run(['watch', '--count', '0'])).status).toBe(64);
   });
 
   it('prints JSON from an index on, and ends after --for or at an index that is gone', async () => {
     const { version } = await kv.put('json', 7n);
-    const watch = omnikv('watch', '--key', 'json', '--since', String(version), '--json');
+    const watch = cluster.begin('watch', '--key', 'json', '--since', String(version), '--json');
     await watch.printed('\n');
     const value = { kind: 'u64', value: '7' };
-    expect(JSON.parse(watch.output.stdout)).toEqual({
+    expect(JSON.parse(watch.stdout)).toEqual({
       type: 'put',
       key: 'json',
       value,
@@ -166,7 +139,7 @@ describe('omnikv watch', () => {
 
 describe('omnikv lock', () => {
   it('passes on input, output, the fence and the exit status, and releases the lock', async () => {
-    const run = omnikv(
+    const run = cluster.begin(
       'lock',
       'job',
       '--label',
@@ -178,50 +151,38 @@ describe('omnikv lock', () => {
       '--json',
     );
     await run.printed('\n');
-    const fence = Number.parseInt(run.output.stdout);
+    const fence = Number.parseInt(run.stdout);
     expect(await tickets('job')).toMatchObject([{ name: 'job', state: 'held', fence }]);
     expect(await cluster.ok('lock', 'list', 'job')).toMatch(/^job +held [^\u001b]*$/m);
-    expect(await omnikv('lock', 'job', '--wait', '0', '--', 'true').status).toBe(124);
+    expect(await cluster.begin('lock', 'job', '--wait', '0', '--', 'true').status).toBe(124);
     run.child.stdin.end('input');
     expect(await run.status).toBe(7);
-    expect(run.output.stdout).toBe(`${fence} --json\ninput`);
+    expect(run.stdout).toBe(`${fence} --json\ninput`);
     expect(await tickets('job')).toEqual([]);
   });
 
   it('leaves the queue on a signal, and passes a signal on to a running command', async () => {
-    const holder = omnikv('lock', 'signals', '--ttl', '1h', '--', 'sh', '-c', 'echo held; cat');
-    await holder.printed('held');
-    const waiter = omnikv('lock', 'signals', '--ttl', '1h', '--', 'true');
-    await until(async () => (await tickets('signals')).length === 2, 'a waiter');
-    waiter.child.kill('SIGTERM');
-    expect(await waiter.status).toBe(130);
-    holder.child.kill('SIGTERM');
-    expect(await holder.status).toBe(143);
-    expect(await tickets('signals')).toEqual([]);
-  });
-
-  it('kills the command and its children when the lock is lost', async () => {
-    const run = omnikv(
+    const holder = cluster.begin(
       'lock',
-      'lost',
+      'signals',
       '--ttl',
-      '1500ms',
+      '1h',
       '--',
       'sh',
       '-c',
-      'trap "" TERM; echo held; sleep 100; :',
+      'echo held; cat',
     );
-    await run.printed('held');
-    run.child.kill('SIGSTOP');
-    await (await kv.lock('lost')).release();
-    run.child.kill('SIGCONT');
-    expect(await run.status).toBe(69);
-    expect(run.output.stderr).toContain('OMNIKV_LOCK_LOST');
+    await holder.printed('held');
+    const waiter = cluster.begin('lock', 'signals', '--ttl', '1h', '--', 'true');
+    await until(async () => (await tickets('signals')).length === 2, 'a waiter');
+    expect(await waiter.stop('SIGTERM')).toBe(130);
+    expect(await holder.stop('SIGTERM')).toBe(143);
+    expect(await tickets('signals')).toEqual([]);
   });
 
   it('rejects a command without --, and reports one that does not exist', async () => {
     expect((await cluster.json('lock', 'job', 'true')).error?.code).toBe('OMNIKV_USAGE');
-    expect(await omnikv('lock', 'job', '--', cluster.path('missing')).status).toBe(127);
+    expect(await cluster.begin('lock', 'job', '--', cluster.path('missing')).status).toBe(127);
     expect(await tickets('job')).toEqual([]);
   });
 });

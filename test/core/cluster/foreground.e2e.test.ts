@@ -1,91 +1,40 @@
 /** `start --foreground`: the nodes exit together with the command (S4). */
 
-import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import {
-  crashNodes,
-  openCluster,
-  initCluster,
-  startNodes,
-  type LocalCluster,
-} from '../../../src/core/cluster/index.ts';
-import { waitFor } from '../../../src/core/admin/index.ts';
-import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
+import { TempCluster } from '../../support/temp-cluster.ts';
+import { until } from '../../support/until.ts';
 
-const environment = { temporaryDirectory: tmpdir() };
-const PROGRAM = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
+/** More than 200 characters deep, with spaces and letters beyond ASCII. */
+const cluster = new TempCluster('sehr tief ü/'.repeat(20));
+beforeAll(async () => void (await cluster.ok('init', '--nodes', '2')));
+afterAll(() => cluster.dispose());
 
-let root: string;
-let cluster: LocalCluster;
+async function startInForeground() {
+  const command = cluster.begin('start', '--foreground', '--timeout', '90s');
+  await command.printed('2 of 2 nodes running');
+  return command;
+}
 
-beforeEach(async () => {
-  root = realpathSync(mkdtempSync(join(tmpdir(), 'omnikv-foreground-')));
-  // More than 200 characters deep, with spaces and letters beyond ASCII.
-  const directory = join(root, 'sehr tief ü/'.repeat(20));
-  await initCluster({
-    features: CLUSTER_FEATURES,
-    directory,
-    nodeCount: 3,
-    mode: 'new',
-    environment,
+it('a cluster in the foreground serves, stops on Ctrl-C, and the command exits successfully', async () => {
+  const command = await startInForeground();
+  await cluster.ok('wait', '--for', 'synced');
+  expect(await cluster.json('start', '1')).toMatchObject({
+    nodes: [{ outcome: 'alreadyRunning' }],
   });
-  cluster = openCluster({ features: CLUSTER_FEATURES, workingDirectory: directory, environment });
+  expect(await command.stop('SIGINT')).toBe(0);
+  expect(cluster.livingProcesses()).toEqual([]);
 });
 
-afterEach(async () => {
-  await crashNodes(cluster, { pids: cluster.pids });
-  rmSync(cluster.layout.socketDirectory, { recursive: true, force: true });
-  rmSync(root, { recursive: true, force: true });
+it('the command exits with 1 when its nodes have failed, so that a supervisor can restart it', async () => {
+  const command = await startInForeground();
+  await cluster.ok('crash', 'all');
+  expect(await command.status).toBe(1);
 });
 
-function startInForeground(): ChildProcess {
-  const args = [PROGRAM, 'start', '--foreground', '--dir', cluster.layout.directory];
-  return spawn(process.execPath, args, { stdio: 'ignore' });
-}
-
-async function ended(child: ChildProcess): Promise<number | null> {
-  return await new Promise((resolve) => child.once('exit', (status) => resolve(status)));
-}
-
-async function untilAllDown(): Promise<void> {
-  for (const pid of cluster.pids) {
-    const condition = { kind: 'node', pid, state: 'down' } as const;
-    await waitFor(cluster, { condition, timeoutMs: 30_000 });
-  }
-}
-
-describe('a cluster in the foreground', () => {
-  it('serves, stops on Ctrl-C, and the command exits successfully', async () => {
-    const child = startInForeground();
-    const end = ended(child);
-    await waitFor(cluster, { condition: { kind: 'synced' }, timeoutMs: 30_000 });
-    await expect(startNodes(cluster, { pids: [1] })).resolves.toMatchObject({
-      nodes: [{ outcome: 'alreadyRunning' }],
-    });
-    child.kill('SIGINT');
-    expect(await end).toBe(0);
-    await untilAllDown();
-  });
-
-  it('exits with 1 when its nodes have failed, so that a supervisor can restart it', async () => {
-    const child = startInForeground();
-    const end = ended(child);
-    await waitFor(cluster, { condition: { kind: 'leader' }, timeoutMs: 30_000 });
-    await crashNodes(cluster, { pids: cluster.pids });
-    expect(await end).toBe(1);
-  });
-
-  it('leaves no node behind when the command is killed', async () => {
-    const child = startInForeground();
-    const end = ended(child);
-    await waitFor(cluster, { condition: { kind: 'leader' }, timeoutMs: 30_000 });
-    child.kill('SIGKILL');
-    await end;
-    await untilAllDown();
-  });
+it('the command leaves no node behind when it is killed', async () => {
+  const command = await startInForeground();
+  expect(cluster.livingProcesses()).toHaveLength(2);
+  await command.stop('SIGKILL');
+  await until(() => cluster.livingProcesses().length === 0, 'the nodes to exit');
 });
