@@ -34,7 +34,7 @@ let users: Record<
 >;
 
 beforeAll(async () => {
-  gateway = new SimulatedCluster('rights').startGateway();
+  gateway = new SimulatedCluster('rights', { nodeCount: 1 }).startGateway();
   owner = gateway.connect();
   authOfDatabase1 = await gateway.addUser('one', { db: 1 });
   await owner.run(['function', 'load', LIBRARY]);
@@ -60,6 +60,14 @@ function withEachNameForeign(line: string): Args[] {
 async function seed(): Promise<void> {
   const commands = ['shop:', 'bank:'].flatMap((to) => SEED.map((line) => line.replace('@', to)));
   await owner.run('flushall', ...commands);
+}
+
+/** Most writes change only the keys that they name, so only those keys need their seeds again. */
+async function undo(line: string): Promise<void> {
+  const names = line.split(' ').filter((word) => word.includes('@'));
+  if (names.length === 0 || line.startsWith('move ')) return await seed();
+  const seeds = SEED.filter((each) => each.split(' ').some((word) => names.includes(word)));
+  await owner.run(...[`del ${names.join(' ')}`, ...seeds].map((each) => argumentsOf(each)));
 }
 
 async function outcomeOf(user: TestConnection, commands: readonly Args[]): Promise<string> {
@@ -115,11 +123,11 @@ describe.each(Object.entries(WAYS))('%s', { timeout: 120_000 }, (way, wrap) => {
       if (needsAll) await check('noFlush', args, isWrite ? NOPERM : 'allowed');
       await check('inDatabase1', args, group.endsWith('Channels') ? 'allowed' : NOPERM);
       await check(needsAll ? 'writer' : 'shop', args, 'allowed');
-      if (isWrite) await seed();
+      if (isWrite) await undo(line);
       // Each write needs new seeds, so only two of the ways repeat it.
       if (needsAll || (isWrite && way !== 'directly' && way !== 'in a script')) continue;
       await check('several', args, 'allowed');
-      if (isWrite) await seed();
+      if (isWrite) await undo(line);
     }
   });
 
