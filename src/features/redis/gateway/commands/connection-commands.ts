@@ -169,7 +169,15 @@ export const CONNECTION_COMMANDS: readonly GatewayCommand[] = [
     run: ping,
   },
   { kind, name: 'echo', arity: 2, takesLargeArguments: true, run: (args) => args[1]! },
-  { kind, name: 'select', arity: 2, inMulti: 'atLeader', afterLeader: noteSelected, run: select },
+  {
+    kind,
+    name: 'select',
+    arity: 2,
+    mayRunAhead: true,
+    inMulti: 'atLeader',
+    afterLeader: noteSelected,
+    run: select,
+  },
   {
     kind,
     name: 'auth',

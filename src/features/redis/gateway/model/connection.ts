@@ -89,8 +89,8 @@ export class Encoded {
 export type Answer = Reply | Encoded | typeof NO_REPLY;
 
 /**
- * A command that the gateway executes. It runs when all earlier commands of its connection have been
- * answered, and before any later one starts.
+ * A command that the gateway executes. By default, it runs when all earlier commands of its connection
+ * have been answered, and before any later one starts.
  */
 export interface ConnectionCommand<C> extends Shown {
   readonly kind: 'connection';
@@ -100,6 +100,11 @@ export interface ConnectionCommand<C> extends Shown {
   /** The command only copies its arguments, so they may be as large as those of a data command. */
   readonly takesLargeArguments?: boolean;
   readonly isAllowedWhileSubscribed?: boolean;
+  /**
+   * The command answers at once, and affects only how later commands are planned. It therefore need
+   * not wait for the replies to earlier ones, which would cost a pipeline a round trip.
+   */
+  readonly mayRunAhead?: boolean;
   /**
    * By default, MULTI queues the command, and it runs when the reply to EXEC is built. `atLeader`
    * queues the leader's command of the same name instead.

@@ -82,6 +82,8 @@ const AFTER_WRITE: State = { kind: 'inTask', actsOnArrival: false };
 const IN_SUBSCRIPTION: State = { kind: 'inTask', actsOnArrival: true };
 
 const MAX_RUN_PLANS = 1_024;
+/** A waker that equals the name of no command. */
+const ANY_WRITE = '';
 const BLOCKED_WITHIN_RUN = 'the leader has blocked a command that cannot block';
 const UNIT_TOO_LARGE =
   `ERR omnikv allows at most ${MAX_UNIT_BYTES} bytes in a command or transaction, with its ` +
@@ -495,6 +497,10 @@ export class Pipeline<C extends Connection> implements Run {
         if (waiters.hasWaiters && !plan.isRead && waiters.isAwaited(plan.unit)) {
           waker ??= plan.unit.commands[0]![0];
         }
+      } else if (plan.kind === 'task' && plan.runAhead !== undefined && this.#admitsTask()) {
+        this.#running.push(plan.runAhead());
+        // A write such as MOVE may have filled an awaited key of the database that is selected now.
+        if (waiters.hasWaiters && !this.isRead) waker = ANY_WRITE;
       } else {
         this.#planned.push(plan);
         return;
@@ -523,6 +529,14 @@ export class Pipeline<C extends Connection> implements Run {
     // pushes stays together, or it would take a round trip for each.
     if (waker === undefined || waker === plan.unit.commands[0]![0]) return true;
     return !this.#context.waiters.isAffected(plan.unit);
+  }
+
+  /**
+   * A task behind no unit is answered sooner by itself. An EXEC may share a run with its WATCH only in
+   * the same database, because the leader could otherwise reject the WATCH alone (G15).
+   */
+  #admitsTask(): boolean {
+    return this.units.length > 0 && !this.#watches.isOpen;
   }
 
   #endRun(): readonly (ByteString | UnitPlan)[] {

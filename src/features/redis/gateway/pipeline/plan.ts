@@ -50,6 +50,8 @@ export interface Task {
   readonly kind: 'task';
   /** See `ConnectionCommand.onArrival`. A task may be planned before the commands ahead of it have run. */
   readonly onArrival?: () => void;
+  /** Replaces `run` while the units ahead of the task are collected. See `ConnectionCommand.mayRunAhead`. */
+  readonly runAhead?: () => ByteString;
   /** A task may prepare a unit, which then runs in its place. */
   run(): ByteString | Promise<ByteString | UnitPlan>;
 }

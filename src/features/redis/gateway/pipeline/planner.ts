@@ -115,6 +115,8 @@ export class Planner<C extends Connection> {
     if (command.kind === 'data') return this.#planData(command, args);
     if (command.kind === 'transaction') return this.#control(command, args);
     const run = (): Outcome => this.#runLocally(command, args);
+    if (command.mayRunAhead === true)
+      return { kind: 'task', run, runAhead: () => this.#runNow(command, args) as ByteString };
     if (command.onArrival === undefined) return { kind: 'task', run };
     return { kind: 'task', run, onArrival: () => command.onArrival!(args, connection) };
   }
@@ -155,28 +157,25 @@ export class Planner<C extends Connection> {
   }
 
   #runLocally(command: ConnectionCommand<C>, args: Arguments): Outcome {
+    return this.#context.tasks.run(this.#connection.user, () => this.#runNow(command, args));
+  }
+
+  #runNow(command: ConnectionCommand<C>, args: Arguments): Outcome {
+    if (this.isClosed) return '';
     const connection = this.#connection;
-    const { tasks, calls, cluster } = this.#context;
-    return tasks.run(connection.user, () => {
-      if (this.isClosed) return '';
-      const startedAtMs = cluster.ports.clock.nowMs();
-      const outcome = runLocally(command, args, connection);
-      // The time in which a command waits for the leader does not count.
-      const durationMs = cluster.ports.clock.nowMs() - startedAtMs;
-      const count = (reply: ByteString): ByteString => {
-        connection.noteDuration?.(command, args, durationMs);
-        if (command.audited !== undefined) connection.audit?.(command, args, reply);
-        const failedCalls = Number(isError(reply));
-        calls.add(fullNameOf(command, args), {
-          calls: 1,
-          durationMs,
-          rejectedCalls: 0,
-          failedCalls,
-        });
-        return reply;
-      };
-      return typeof outcome === 'string' ? count(outcome) : outcome.then(count);
-    });
+    const { calls, cluster } = this.#context;
+    const startedAtMs = cluster.ports.clock.nowMs();
+    const outcome = runLocally(command, args, connection);
+    // The time in which a command waits for the leader does not count.
+    const durationMs = cluster.ports.clock.nowMs() - startedAtMs;
+    const count = (reply: ByteString): ByteString => {
+      connection.noteDuration?.(command, args, durationMs);
+      if (command.audited !== undefined) connection.audit?.(command, args, reply);
+      const failedCalls = Number(isError(reply));
+      calls.add(fullNameOf(command, args), { calls: 1, durationMs, rejectedCalls: 0, failedCalls });
+      return reply;
+    };
+    return typeof outcome === 'string' ? count(outcome) : outcome.then(count);
   }
 
   #rejectCommand(command: Command<C>, message: string, code: string): ByteString {

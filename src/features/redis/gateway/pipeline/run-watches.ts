@@ -30,6 +30,11 @@ export class RunWatches {
     this.#users = users;
   }
 
+  /** Whether the run has a WATCH without its EXEC. */
+  get isOpen(): boolean {
+    return this.#open !== undefined;
+  }
+
   /**
    * Gives an EXEC the watches that earlier runs have recorded. Returns false if one of its WATCH
    * commands has failed.
