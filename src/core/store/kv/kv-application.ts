@@ -228,7 +228,7 @@ export class KvApplication implements Application {
 
   /** See `Store.stringOf`. */
   stringOf(key: string): StringValue | undefined {
-    return this.#store.stringOf(key, this.#copies);
+    return this.#store.stringOf(key);
   }
 
   expiryOf(key: string): Expiry {

@@ -96,10 +96,12 @@ export class Store implements KeySpace {
   }
 
   /** The key's value as Redis commands see it. A large one is a view, valid until the store changes. */
-  stringOf(key: string, copies?: SlabCopies): StringValue | undefined {
+  stringOf(key: string): StringValue | undefined {
     const row = this.#table.find(key);
     if (row === NO_ROW) return undefined;
-    return this.#rows.values.largeStringOf(row) ?? bytesOfValue(this.#rows.get(row, copies).value);
+    const { values } = this.#rows;
+    const bytes = values.smallStringOf(row) ?? values.largeStringOf(row);
+    return bytes ?? bytesOfValue(this.#rows.get(row).value);
   }
 
   /** The size of the key's text or bytes, or 0. */

@@ -43,3 +43,12 @@ it.each([16_385, 262_144, 262_145])('the store copies %i bytes out of their entr
     expect(actual!.isSame).toBe(true);
   }
 });
+
+it('a value of any kind and size reads back as the bytes that were stored', () => {
+  const store = new Store();
+  const values = [0, 3, 12, 13, 200, 16_384, 16_385].flatMap((length) =>
+    ['1', 'a', bytesOfText('€'), '\xff'].map((start) => start.padEnd(length, '7').slice(0, length)),
+  );
+  values.forEach((value, at) => store.setWithLifetime(`${at}`, valueOfBytes(value), 1, ENDLESS));
+  expect(values.map((_, at) => store.stringOf(`${at}`)!.slice())).toEqual(values);
+});

@@ -11,7 +11,7 @@
  * replies can share. A value's location is not replicated state, and differs between nodes.
  */
 
-import { isAsciiArray, readByteString } from '../../../base/codec/byte-string.ts';
+import { isAsciiArray, readByteString, type ByteString } from '../../../base/codec/byte-string.ts';
 import type { SlabCopies } from '../../../base/codec/slab-copies.ts';
 import { readUtf8, writeUtf8 } from '../../../base/codec/utf8.ts';
 import { stringHeapBytes } from '../model/heap-size.ts';
@@ -81,6 +81,15 @@ export class RowValues {
       return decode({ kind: kindOf(form), bytes: this.#bytesOf(row, form) }, copies);
     const large = this.#large.get(row);
     return large instanceof PagedString ? large.toValue() : large;
+  }
+
+  /** Returns the bytes of a small value in a slot without decoding them, or undefined for any other value. */
+  smallStringOf(row: number): ByteString | undefined {
+    const form = this.#formOf(row);
+    const sizeBytes = form >> KIND_BITS;
+    if (sizeBytes === 0 || sizeBytes > MAX_SLOT_VALUE_BYTES || isLarge(form)) return undefined;
+    const at = this.offsetOf(row);
+    return readByteString(this.slabOf(row), at, at + sizeBytes);
   }
 
   /** Returns a view of a large value, which is valid until any row changes, or undefined for any other. */
