@@ -20,6 +20,17 @@ it('a SWAPDB that cannot fit one write is rejected before it reads a key, and ad
   expect(listRows).not.toHaveBeenCalled();
 });
 
+it('a SWAPDB reads each string of database 0 once', () => {
+  const world = new CacheWorld();
+  world.run(0, ...range(100).map((at) => `SET k${at} v EX 100`));
+  onTestFinished(() => void vi.restoreAllMocks());
+  const stringOf = vi.spyOn(world.leader.stateMachine.store, 'stringOf');
+  expect(world.run(0, 'SWAPDB 0 2')).toEqual(['+OK']);
+  // Reading a setting makes the overlay forget one key.
+  expect(stringOf.mock.calls.length).toBeLessThanOrEqual(101);
+  expect([world.sizeOf(0), world.sizeOf(2)]).toEqual([0, 100]);
+});
+
 it('a SWAPDB that runs out of work gets the same advice, and changes nothing', () => {
   const world = new CacheWorld({ workLimit: 1_500_000 }, 1);
   world.run(

@@ -78,7 +78,7 @@ const QUEUE_KEY_WORK = 50;
 const FIELD_EXPIRY_WORK = 200;
 const PACKED_ELEMENT_WORK = 50;
 const BYTES_PER_WORK = 32;
-/** SWAPDB examines every key before its first change, and earns the work for that as it goes. */
+/** SWAPDB also examines the keys that it does not move, and earns the work for that as it goes. */
 const SWAPPED_KEY_WORK = 200;
 /** The memory of a string that SWAPDB moves, besides its key and value. */
 const MOVED_KEY_BYTES = 64;
@@ -379,8 +379,9 @@ export class DatabaseView implements Database {
       if (!isString(value) || !isNative(0, key, value)) continue;
       this.#owner.allocate(MOVED_KEY_BYTES + key.length + value.length);
       strings.push({ key, value: value.slice(), ttl: this.ttl(key) });
+      // The overlay remembers only the last lookup, so deleting the key later would read it again.
+      this.delete(key);
     }
-    for (const { key } of strings) this.delete(key);
     return strings;
   }
 
