@@ -8,7 +8,7 @@
 
 export type { ByteReader } from '../../base/codec/byte-reader.ts';
 export { ByteWriter } from '../../base/codec/byte-writer.ts';
-export { checkChecksum, crc32, crc32OfRange } from '../../base/codec/checksum.ts';
+export { crc32OfRange } from '../../base/codec/checksum.ts';
 export type {
   ClientRequest,
   ClientRequestBody,
