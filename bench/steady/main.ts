@@ -1,7 +1,7 @@
 /**
  * BullMQ jobs at the fixed rates that applications have, from the first second of new servers on.
  *
- * npm run bench -- steady --rates 20,200 --duration 120 --repetitions 1
+ * npm run bench -- steady --rates 20,200 --duration 90 --repetitions 1
  *
  * `--vs COMMIT` compares with another build of omnikv instead of one Redis that syncs every write.
  */
@@ -55,7 +55,7 @@ function measure({ name, start }: Peer, rate: number, windowCount: number): Prom
 }
 
 await runScript('steady', async () => {
-  const given = readArguments({ rates: '20,200', duration: '120', repetitions: '1', vs: 'redis' });
+  const given = readArguments({ rates: '20,200', duration: '90', repetitions: '1', vs: 'redis' });
   const windowCount = Math.floor(given.count('duration') / WINDOW_SECONDS);
   if (windowCount <= FIRST_WINDOWS)
     throw new Error(`--duration must be at least ${(FIRST_WINDOWS + 1) * WINDOW_SECONDS}`);

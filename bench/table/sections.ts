@@ -81,7 +81,7 @@ export const SECTIONS: readonly Section[] = [
     title: 'The Redis gateway',
     measure: comparisonsOf('redis/main.ts'),
   },
-  // One repetition takes nine minutes.
+  // One repetition takes seven minutes.
   {
     name: 'steady',
     title: 'Jobs at ordinary rates',

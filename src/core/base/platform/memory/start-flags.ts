@@ -27,12 +27,13 @@ const MiB = 1_024 * 1_024;
 const MIN_HEAP_BYTES = 256 * MiB;
 
 const COMPILER: readonly Flag[] = [
-  // Most code runs once per batch, which V8 would optimise only after some hundred thousand writes.
-  // These flags divide the thresholds by four.
+  // Most code runs once per batch, which V8 would optimise only after tens of thousands of writes.
   { flag: '--invocation-count-for-maglev=100', lastVersion: 26, stage: 'busy' },
-  { flag: '--invocation-count-for-turbofan=750', lastVersion: 26, stage: 'busy' },
-  // A function would wait 500 calls after each new fact about its types, which voids the first threshold.
+  // A function would wait 500 calls after each new fact about its types, which voids that threshold.
   { flag: '--minimum-invocations-after-ic-update=50', lastVersion: 26, stage: 'busy' },
+  // TurboFan costs many times as much as Maglev, and gains about a tenth. With a higher threshold, it
+  // works over minutes, and not in the first seconds of a cluster, a leader or a snapshot.
+  { flag: '--invocation-count-for-turbofan=12000', lastVersion: 26, stage: 'busy' },
   // Many hidden classes have no object between two batches. A full collection would free them, and
   // discard the optimised code that refers to them.
   { flag: '--retain-maps-for-n-gc=100000', lastVersion: 26, stage: 'loaded' },
