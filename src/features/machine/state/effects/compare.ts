@@ -118,7 +118,9 @@ export function compareElements(
     if (matches(at, next)) return next;
     positions ??= new Map(stored.map((each, position) => [signOf(comparer, each), position]));
     const found = positions.get(signOf(comparer, items[at])) ?? -1;
-    return found >= next && matches(at + 1, found + 1) ? found : -1;
+    // A `Map` takes 0 and -0 for one key.
+    const isSame = isObject(items[at]) || Object.is(items[at], stored[found]);
+    return found >= next && isSame && matches(at + 1, found + 1) ? found : -1;
   };
   for (let at = 0; at < items.length && next < stored.length; at++) {
     if (at === firstNew && comparer.keepsRow(items[at], stored[next], old!, next)) {

@@ -258,3 +258,11 @@ it('follows the size of the state between snapshots', () => {
   submit((state) => void (state.tenant = { name: 'b', rows: [] }));
   expectLength();
 });
+
+it('does not take a zero for a stored negative zero when an array is rearranged', () => {
+  const { nodes, submit } = scripted(() => ({ list: [1, 2, 3, -0, 4] }));
+  submit((state) => {
+    state.list.reverse().reverse().splice(0, 4, 0);
+  });
+  expect(nodes.state.list).toEqual([0, 4]);
+});

@@ -138,13 +138,19 @@ class Command {
 
 type Steps = (command: Command, target: Any) => (() => unknown)[];
 
+/** V8 leaves the length of an empty sealed array writable when it freezes it, but not that of a proxy. */
+function freeze(target: object): object {
+  if (Array.isArray(target)) Object.defineProperty(target, 'length', { writable: false });
+  return Object.freeze(target);
+}
+
 const commonSteps: Steps = (c, target) => [
   () => dump(target),
   () => target === c.find(),
   () => dump(structuredClone(target)),
   () => JSON.stringify(c.draw(2) === 0 ? Object.keys(target) : { ...target }.a),
   () => isDeepStrictEqual(target, c.pick([{}, [], new Map(), new Set(), target])),
-  () => (target === c.state || ArrayBuffer.isView(target) ? 0 : Object.freeze(target)),
+  () => (target === c.state || ArrayBuffer.isView(target) ? 0 : freeze(target)),
   () => (target === c.state || ArrayBuffer.isView(target) ? 0 : Object.seal(target)),
 ];
 
