@@ -29,7 +29,7 @@ import { LOAD_ROWS } from './loads.ts';
 import { omnikvWithGateway, redisWithSentinel, type Replicated } from './replicated.ts';
 import { passFirstSnapshot, peerNamed, startOmnikv, type Servers } from './servers.ts';
 
-/** The first row meets new processes, and V8 needs about ten seconds to compile their hot code. */
+/** The first row meets new processes, and V8 needs about ten seconds to compile their hottest code. */
 const COLD_START_ROUNDS = 3;
 /**
  * The figures that are meaningful at each offered rate of jobs. The high rate can exceed what a system
