@@ -90,6 +90,8 @@ function copyPart<T>(part: unknown, copyEntry: Copy<T>, depth: number): unknown 
     const field = copy[name];
     if (field === null) copy[name] = undefined;
     else if (name === 'entries') copy[name] = copyEntries(field as T[], copyEntry);
+    else if (name === 'places' && Array.isArray(field))
+      copy[name] = field.map((place) => copyPart(place, copyEntry, 1));
     else if (typeof field === 'object') copy[name] = copyPart(field, copyEntry, depth - 1);
   }
   return copy;

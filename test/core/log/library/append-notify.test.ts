@@ -278,7 +278,14 @@ it.each([false, true])(
   },
 );
 
-it('a leader whose storage rejects an entry fails that call alone', async () => {
+/** MessagePack has no undefined, and sends null in its place. */
+const withNulls = (message: Sent): Sent =>
+  JSON.parse(JSON.stringify(message, (_, value) => value ?? null));
+
+it.each([
+  ['directly', (message: Sent) => message],
+  ['over MessagePack', withNulls],
+])('a leader whose storage rejects an entry fails that call alone (%s)', async (_, transport) => {
   const network = new Network();
   const sizeOf = (entry: unknown) => {
     if (entry === 'bad') throw new OmnikvError('OMNIKV_INVALID_ENTRY', 'no such entry');
@@ -288,7 +295,7 @@ it('a leader whose storage rejects an entry fails that call alone', async () => 
     network.start(pid, { storage: new MemoryStorage(pid === 1 ? { sizeOf } : {}) });
   network.run().at(1).tryBecomeLeader();
   network.run().carry = (message) => {
-    if (message.to !== 1 || !isForward(message)) return [message];
+    if (message.to !== 1 || !isForward(message)) return [transport(message)];
     try {
       network.at(1).handleIncoming(message);
     } catch {
