@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { MemoryStorage, type RescueOptions } from '../../../../src/index.ts';
+import { Prng } from '../../../../src/lab/simulator/index.ts';
+import { sweep } from '../../../support/sweep.ts';
 import { asJson, Network, THREE } from './network.ts';
 import { collectWarnings, TIMEOUT } from './programs.ts';
 
@@ -88,6 +90,40 @@ describe('the option that an emptied server prints is a way on (Z27)', () => {
     expect(network.run().write(1, 'b').logOf(1)).toEqual(['paid', 'b']);
   });
 
+  it.each([
+    { first: 1, late: 2, stale: [] },
+    { first: 1, late: 2, stale: ['x', 'y'] },
+    { first: 2, late: 1, stale: ['x', 'y'] },
+  ])(
+    'that keeps what a survivor has only fetched, if $first starts first and 1 has appended $stale',
+    ({ first, late, stale }) => {
+      const start = { members: FIVE };
+      for (let ticks = 6 * TIMEOUT; ticks < 7 * TIMEOUT; ticks++) {
+        const network = Network.of(FIVE, start);
+        network.at(4).tryBecomeLeader();
+        // Server 2 hears no later leader, and gets the decided entries from the other followers.
+        network.run().write(4, 'a').carry = (message) =>
+          message.to === 2 && message.body.kind === 'prepare' ? [] : [message];
+        network.at(1).tryBecomeLeader();
+        network.run().cut(1).at(1).appendAll(stale);
+        network.run().write(3, 'paid');
+        expect([network.logOf(1), network.logOf(2)]).toEqual([['a'], ['a', 'paid']]);
+        expect([1, 2].map((pid) => network.at(pid).status().acceptedRound.pid)).toEqual([1, 4]);
+
+        for (const pid of [1, 2, 4, 5]) network.running.delete(pid);
+        network.carry = asJson;
+        network.start(2, start);
+        network.startEmpty(3, start);
+        const rescue = { ...printedBy(network.cut().run(), 3), survivors: [1, 2] };
+        network.running.delete(2);
+        network.start(first, { ...start, rescue });
+        network.run(ticks).start(late, { ...start, rescue });
+        network.run().write(1, 'b');
+        for (const pid of [1, 2]) expect(network.logOf(pid)).toEqual(['a', 'paid', 'b']);
+      }
+    },
+  );
+
   it('that asks for a second rescue if it completes a change of members which was under way', () => {
     const members = [1, 2];
     const network = Network.of(members);
@@ -126,6 +162,37 @@ describe('the option that an emptied server prints is a way on (Z27)', () => {
     network.start(1);
     expect(network.run().write(1, 'b').logOf(1)).toEqual(['a', 'paid', 'b']);
   });
+});
+
+it('a rescue keeps what any survivor has decided, after random faults of links (Z27)', () => {
+  const start = { members: FIVE };
+  for (let seed = 1; seed <= sweep({ part: 60, whole: 3_000 }); seed++) {
+    const prng = new Prng(`rescue ${seed}`);
+    const network = Network.of(FIVE, start);
+    for (let step = 0; step < 4; step++) {
+      const [isolated, deaf] = prng.shuffle(FIVE);
+      network.carry = (message) =>
+        message.to === deaf && message.body.kind === 'prepare' ? [] : [message];
+      network.at(prng.pick(FIVE)).tryBecomeLeader();
+      network.run(prng.int(1, TIMEOUT)).cut(isolated!);
+      for (const [pid, server] of network.running)
+        if (server.status().isServing && prng.chance(0.7)) server.append(`${step} at ${pid}`);
+      network.run(prng.int(1, 8 * TIMEOUT));
+    }
+    const survivors = prng.shuffle(FIVE).slice(0, 2);
+    const decided = survivors.map((pid) => network.logOf(pid));
+    const rescue = { log: `${network.storages.get(1)!.logId!.slice(0, 8)}.c1`, survivors };
+    network.running.clear();
+    network.cut().carry = (message) => [message];
+    for (const pid of survivors) {
+      network.start(pid, { ...start, rescue });
+      network.run(prng.int(0, 12 * TIMEOUT));
+    }
+    const log = network.run().write(survivors[0]!, 'last').logOf(survivors[1]!);
+    expect(log.at(-1), `seed ${seed}`).toBe('last');
+    expect(network.logOf(survivors[0]!), `seed ${seed}`).toEqual(log);
+    for (const each of decided) expect(log.slice(0, each.length), `seed ${seed}`).toEqual(each);
+  }
 });
 
 describe('the option rescue has no effect if it is left in the code (Z27)', () => {

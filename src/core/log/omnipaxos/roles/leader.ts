@@ -298,6 +298,7 @@ export class Leader<T> {
     if (this.#phase !== 'prepare' || !isOwnPromiseDurable) return;
     if (!members.isPrepareQuorum(promiseCount)) return;
     if (!this.#context.founding.trusts(members, [log, ...this.#promises.values()])) return;
+    if (this.#isRescuing && !this.#levelDecided()) return;
     // Every chosen entry is on an accept quorum, which shares a server with this prepare quorum.
     // The most up-to-date of these logs therefore holds all chosen entries.
     const best = bestPromise(log, this.#promises.values());
@@ -407,6 +408,29 @@ export class Leader<T> {
     this.#successor = undefined;
     const { acceptedIdx } = this.#context.log;
     this.#context.outbox.send(pid, { kind: 'handOver', ballot: this.ballot, acceptedIdx });
+  }
+
+  get #isRescuing(): boolean {
+    return this.#context.library !== undefined && this.#context.members.isNarrowed;
+  }
+
+  /**
+   * The survivors of a rescue may share no server with the quorum that decided an entry, so the best of
+   * their logs may lack or contradict it. Decided transfers correct that (Z27). Returns true once all
+   * survivors have decided equally far.
+   */
+  #levelDecided(): boolean {
+    const { log } = this.#context;
+    for (const { pid, decidedIdx } of this.#promises.values()) {
+      if (decidedIdx === log.decidedIdx) continue;
+      if (decidedIdx > log.decidedIdx) this.#startFetch(pid, decidedIdx);
+      else {
+        this.#promises.delete(pid);
+        sendChunk(this.#context, pid, decidedIdx);
+      }
+      return false;
+    }
+    return true;
   }
 
   #adopt(best: PromisedLog, plan: { cutIdx: LogIndex; entries: readonly T[] }): void {
