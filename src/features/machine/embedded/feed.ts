@@ -12,7 +12,7 @@ import type { AppliedCommand } from './replicated-node.ts';
 
 export interface FeedSource {
   readonly log: DecidedLog;
-  readonly application: Pick<MachineApplication, 'effectsRange'>;
+  readonly application: Pick<MachineApplication, 'effectsRange' | 'idleUntilIdx'>;
   readonly appliedIdx: () => number;
   /** Resolves to true once `isMet` holds, and to false if the feed must end instead. */
   readonly until: (isMet: () => boolean) => Promise<boolean>;
@@ -29,9 +29,10 @@ export async function* feedOf<Command, Result>(
   let lastIdx = after;
   let reader = new AppliedCommands(log, after + 1, fromIdx);
   while (await until(() => appliedIdx() > reader.nextIdx)) {
-    // The entries after the last command need not be read, and may be compacted.
-    if (lastIdx === application.effectsRange!.lastIdx) {
-      reader = new AppliedCommands(log, appliedIdx(), fromIdx);
+    // The entries before the next command need not be read, and may be compacted.
+    const nextIdx = Math.min(application.idleUntilIdx(lastIdx), appliedIdx());
+    if (nextIdx > reader.nextIdx) {
+      reader = new AppliedCommands(log, nextIdx, fromIdx);
       continue;
     }
     const commands = reader.read(appliedIdx());

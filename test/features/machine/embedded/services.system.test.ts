@@ -135,6 +135,8 @@ describe('the feed', () => {
     const next = feed.next();
     await restored.submit('next');
     expect((await next).value).toMatchObject({ command: 'next' });
+    const late = restored.applied({ after: index, signal: ending.signal });
+    expect((await late.next()).value).toMatchObject({ command: 'next' });
     const last = feed.next();
     ending.abort();
     expect((await last).done).toBe(true);

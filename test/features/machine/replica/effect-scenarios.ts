@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 
+import { SLICE_MS } from '../../../../src/core/base/limits.ts';
 import { decodeCommand } from '../../../../src/core/store/kv/operations/command-codec.ts';
 import type { AnyMachine } from '../../../../src/features/machine/state/machine.ts';
 import { AppliedCommands } from '../../../../src/features/machine/replica/applied-commands.ts';
@@ -155,4 +156,33 @@ export function feedSkipsNoCommand(): void {
   for (let count = 0; count < 20; count++) submit('x'.repeat(500));
   assert.ok(leader.omniPaxos.getCompactedIdx() > levelIdx);
   assert.equal(resultsFrom(levelIdx), undefined);
+}
+
+/** With `save`, the first command of a batch has the patch of all. A query runs between two turns. */
+export function queryIndexMatchesItsState(): void {
+  const { world, leader, applicationOf, submitAll } = clusterOf({
+    name: 'last/1',
+    isChecked: false,
+    initial: () => ({ lastIdx: 0 }),
+    apply: (state, _command, { index }) => Reflect.set(state, 'lastIdx', index),
+    save: (state) => state,
+    restore: (saved) => saved as object,
+  });
+  const application = applicationOf(leader);
+  const { scheduler } = world;
+  const applyEffect = application.applyEffect.bind(application);
+  application.applyEffect = (effect) => {
+    applyEffect(effect);
+    if (effect.patch !== '') scheduler.sleep(SLICE_MS);
+  };
+  const runDeferred = scheduler.runDeferred.bind(scheduler);
+  let aheadCount = 0;
+  scheduler.runDeferred = () => {
+    runDeferred();
+    const { lastIdx } = application.current as { lastIdx: number };
+    aheadCount = Math.max(aheadCount, lastIdx - application.effectsRange!.lastIdx);
+  };
+  const commands = Array.from({ length: 200 }, () => 0);
+  assert.ok(submitAll(commands).every((result) => result === true));
+  assert.equal(aheadCount, 0, 'the feed would repeat commands that the state already has');
 }

@@ -16,4 +16,5 @@ it.each([
     'upgradeEndsDifferencesAndOldCommands',
   ],
   ['the feed fails instead of skipping a command (F19)', 'feedSkipsNoCommand'],
+  ["a query's state has no command after its index", 'queryIndexMatchesItsState'],
 ] as const)('%s', (_, name) => expect(scenarios[name]).not.toThrow());

@@ -69,6 +69,7 @@ export function machineCluster(
     submitAll,
     /** Returns the result, or the message of the failure. */
     submit: (command: unknown): unknown => submitAll([command])[0],
+    applicationOf: ({ pid }: { readonly pid: number }) => applications.get(pid)!,
     stateOf,
     states: (): object[] => world.nodes.map(stateOf),
     /** The errors with which nodes have stopped. */

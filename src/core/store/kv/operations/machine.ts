@@ -53,6 +53,8 @@ export interface RecordedEffect {
   readonly reply: MachineReply;
   /** Empty if the state stays as it is. */
   readonly patch: string;
+  /** The last later command whose changes the patch may hold too. It is derived from the record, and not stored. */
+  lastIdx?: number;
 }
 
 /** What the leader's dry run has computed, for all nodes and later replays to compare (F11). */

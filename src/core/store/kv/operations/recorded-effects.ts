@@ -16,7 +16,7 @@ import { operationReply } from './reply-codec.ts';
 const MAX_PATCH_BYTES = 3 * 2 ** 29;
 
 const effectsField = list(
-  record<RecordedEffect>({
+  record<Omit<RecordedEffect, 'lastIdx'>>({
     index: uint,
     reply: operationReply as Field<MachineReply>,
     patch: text(MAX_PATCH_BYTES, 'patch'),
@@ -54,6 +54,17 @@ export class PieceJoiner {
     if (whole !== bytes) whole.set(bytes, offset);
     if (offset + bytes.length < totalBytes) return undefined;
     this.#whole = undefined;
-    return effectsOf(whole);
+    return withLastIdxs(effectsOf(whole));
   }
+}
+
+/** The first command of a batch may have the patch of all, and the others then have empty ones. */
+function withLastIdxs(effects: readonly RecordedEffect[]): readonly RecordedEffect[] {
+  let patched: RecordedEffect | undefined;
+  for (const effect of effects) {
+    if (effect.patch !== '') patched = effect;
+    else if (patched !== undefined && effect.reply.kind === 'applied')
+      patched.lastIdx = effect.index;
+  }
+  return effects;
 }

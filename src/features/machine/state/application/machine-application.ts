@@ -42,7 +42,7 @@ type JoinedNode = Omit<Enroll, 'kind'>;
 export interface EffectsRange {
   /** The index of the entry of feature level 10. */
   readonly fromIdx: number;
-  /** The index of the last command that has succeeded, or `fromIdx` if none has since. */
+  /** The index of the last successful command whose changes the state has, or `fromIdx` if there is none. */
   readonly lastIdx: number;
 }
 
@@ -68,6 +68,8 @@ export class MachineApplication implements DryRunApplication {
   #state: EffectState;
   /** Undefined below feature level 10. */
   #range: EffectsRange | undefined;
+  /** The last successful command of the loaded snapshot, and the next one once there is one. */
+  #loaded: { readonly lastIdx: number; nextIdx?: number } | undefined;
   /** Exists only from its first use until feature level 10, so that a new cluster never has one. */
   #runner: CommandRunner | undefined;
   #snapshotNeededIdx = 0;
@@ -156,12 +158,19 @@ export class MachineApplication implements DryRunApplication {
     return effect.reply;
   }
 
-  applyEffect({ index, reply, patch }: RecordedEffect): void {
+  applyEffect({ index, reply, patch, lastIdx = index }: RecordedEffect): void {
     if (this.#runner !== undefined) this.#snapshotNeededIdx = index + 1;
     this.#runner = undefined;
     this.#state.apply(patch);
-    if (reply.kind === 'applied')
-      this.#range = { fromIdx: this.#range?.fromIdx ?? index, lastIdx: index };
+    if (reply.kind !== 'applied' || index <= (this.#range?.lastIdx ?? -1)) return;
+    this.#range = { fromIdx: this.#range?.fromIdx ?? index, lastIdx };
+    if (this.#loaded !== undefined) this.#loaded.nextIdx ??= index;
+  }
+
+  /** Returns an index before which no command after `lastIdx` has succeeded. It may be Infinity. */
+  idleUntilIdx(lastIdx: number): number {
+    if (lastIdx === this.#range?.lastIdx) return Infinity;
+    return lastIdx === this.#loaded?.lastIdx ? this.#loaded.nextIdx! : lastIdx + 1;
   }
 
   /** The nodes may differ by now, if their code has changed. So all take the state of the leader. */
@@ -255,6 +264,7 @@ export class MachineApplication implements DryRunApplication {
     this.#wallMs = wallMs;
     this.#joined = new Map(joined.map((node) => [node.pid, node]));
     this.#range = effects;
+    this.#loaded = effects && { lastIdx: effects.lastIdx };
     this.#snapshotNeededIdx = 0;
     this.#state = new EffectState(this.#machine);
     if (effects === undefined) this.runner.load(encoded, lineage);
