@@ -26,6 +26,7 @@ import { startBank } from './clients/bank.ts';
 import { startCache } from './clients/cache.ts';
 import { DistantHost } from './distant-host/distant-host.ts';
 import { describeCall } from './process/connection.ts';
+import { startPoller } from './clients/poller.ts';
 import { startPubSub } from './clients/pubsub.ts';
 import { startQueues, startWaiterPairs } from './clients/queues.ts';
 import { startStatefulFunctions } from './clients/stateful-functions.ts';
@@ -77,6 +78,7 @@ async function runClients(run: StartedRun, application: Application): Promise<vo
   const { loop, fleet, plan } = application;
   const checks = startClients(application);
   const variables = plan.hasFunctions ? startStatefulFunctions(application) : undefined;
+  if (plan.hasFunctions) startPoller(application);
   await loop.run(run.plan.safetyMs);
   nemesis.end();
   if (plan.isAnnounced && world.violation === undefined) await freezeNodes(application);

@@ -98,6 +98,20 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
     kill: async (load) => (await emptyPopsOf(load)).takesAnElementOnce(),
   },
   {
+    id: 1976,
+    title: 'a script that must write is answered from its read',
+    takenFrom: 'rule G56',
+    edits: [
+      {
+        file: 'src/features/redis/gateway/pipeline/empty-pops.ts',
+        find: 'answer.results.some(wouldWrite)',
+        replace: 'false',
+      },
+    ],
+    features: ['gateway-functions'],
+    kill: async (load) => (await emptyPopsOf(load)).takesAnElementOnce(),
+  },
+  {
     id: 201,
     title: 'waiters are served in the order in which their first attempts were answered',
     takenFrom: 'rule G56',

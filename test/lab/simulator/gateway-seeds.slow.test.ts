@@ -4,18 +4,18 @@ import { expect, it } from 'vitest';
 
 import { simulateSeed } from '../../../src/lab/gateway-simulator/simulate-seed.ts';
 import { SentWrites } from '../../../src/lab/gateway-simulator/process/sent-writes.ts';
-import { DISTANT_HOST_MARKS, GATEWAY_MARKS } from '../../../src/lab/simulator/base/marks.ts';
+import { DISTANT_HOST_MARKS, GATEWAY_MARKS, type Mark } from '../../../src/lab/simulator/base/marks.ts';
 import { simulate } from '../../../src/lab/simulator/index.ts';
 import { sweep } from '../../support/sweep.ts';
 import { describeSeeds } from './seeds.ts';
 
 const EVICTION_MARK = 'need of an eviction checked';
-const VARIABLES_MARK = 'variables kept between calls';
+const LUA_MARKS: readonly Mark[] = ['variables kept between calls', 'job polled once'];
 
 describeSeeds({
   features: ['gateways'],
   count: sweep({ part: 3, whole: 700 }),
-  marks: GATEWAY_MARKS.filter((mark) => mark !== EVICTION_MARK && mark !== VARIABLES_MARK),
+  marks: GATEWAY_MARKS.filter((mark) => mark !== EVICTION_MARK && !LUA_MARKS.includes(mark)),
 });
 describeSeeds({
   features: ['gateway-cache'],
@@ -25,7 +25,7 @@ describeSeeds({
 describeSeeds({
   features: ['gateway-functions'],
   count: sweep({ part: 2, whole: 100 }),
-  marks: [VARIABLES_MARK],
+  marks: LUA_MARKS,
 });
 describeSeeds({
   features: ['distant-host'],

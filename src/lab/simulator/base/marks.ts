@@ -136,6 +136,7 @@ export const GATEWAY_MARKS = [
   'transfer aborted by a watched key',
   'function called',
   'variables kept between calls',
+  'job polled once',
   'need of an eviction checked',
 ] as const;
 

@@ -240,7 +240,7 @@ function drawGateways(prng: Prng, faults: FaultClasses, has: Has) {
     hasCrowds: prng.chance(0.5),
     /** Whether clients use queues, channels and transactions. */
     hasApplications: has('gateways'),
-    /** Whether clients call functions that keep variables. */
+    /** Whether clients call functions that keep variables, and poll with a script. */
     hasFunctions: has('gateway-functions'),
     hasParts: has('parts'),
     /** Whether a command may outgrow its trial. Other Redis clients come with a low limit on work. */
