@@ -99,8 +99,13 @@ it.for(BEGINNINGS)(
 
     await current('app', 'stop redis');
     for (const dir of HOSTS) await current(dir, 'stop');
-    for (const dir of HOSTS.toReversed())
-      await current(dir, dir === 'db3' ? 'start --no-wait' : 'start');
+    await current('db3', 'start --no-wait');
+    await current('db2', 'start');
+    if (isRestored) {
+      const { error } = await root.json('upgrade', 'finish', '--yes', '--dir', 'db2');
+      expect(error?.message).toContain('node 1 does not answer, so its release is unknown');
+    }
+    await current('db1', 'start');
     expect(await results('new-app'), 'with only new processes').toEqual(unchanged);
 
     // A restart does not wait for the first report of its archiver, which names the release.
