@@ -22,7 +22,7 @@ import {
   issueServerCertificate,
 } from '../../../src/features/hosts/certificates/index.ts';
 import { RunProcess } from '../../support/run-process.ts';
-import { TempCluster } from '../../support/temp-cluster.ts';
+import { TempCluster, testCluster } from '../../support/temp-cluster.ts';
 import { until } from '../../support/until.ts';
 
 const host = '127.0.0.1';
@@ -41,11 +41,13 @@ function useCluster(...initFlags: string[]): void {
   afterAll(() => cluster.dispose());
 }
 
-function run(...words: string[]): RunProcess {
-  const node = new RunProcess(words, { cwd: cluster.directory, environment });
+function runIn({ directory }: TempCluster, ...words: string[]): RunProcess {
+  const node = new RunProcess(words, { cwd: directory, environment });
   onTestFinished(async () => void (await node.stop()));
   return node;
 }
+
+const run = (...words: string[]) => runIn(cluster, ...words);
 
 /** Sends inline commands, ends the input, and returns all replies or the error's code. */
 async function ask(socket: Socket, commands: string): Promise<string> {
@@ -138,6 +140,15 @@ describe('omnikv run --init --redis', () => {
     expect(await node.stop('SIGTERM')).toBe(0);
   });
 
+  it("creates a node behind a port on loopback, with the environment's password", async () => {
+    const node = runIn(testCluster(), '--init', '--redis', String(port), '--http', `${host}:0`);
+    await node.readiness(200);
+    expect(await ask(connect(port, host), 'INCR n\nAUTH secret\nINCR n')).toMatch(
+      /^-NOAUTH.*\r\n\+OK\r\n:1\r\n$/,
+    );
+    expect(await node.stop('SIGTERM')).toBe(0);
+  });
+
   it('fails before the node starts if the port is taken or a flag is wrong', async () => {
     const other = createServer().listen(port, host);
     await once(other, 'listening');
@@ -214,9 +225,16 @@ describe('listen in config/redis.toml', () => {
     return authority.certificate;
   }
 
-  function logged(event: string, count = 1): Promise<true> {
-    const log = () => readFileSync(cluster.path('logs', 'redis.log'), 'utf8');
-    return until(() => log().split(event).length > count, event);
+  function countOf(event: string): number {
+    return readFileSync(cluster.path('logs', 'redis.log'), 'utf8').split(event).length - 1;
+  }
+
+  const logged = (event: string, count = 1) => until(() => countOf(event) >= count, event);
+
+  async function hangUpUntil(event: string): Promise<void> {
+    const before = countOf(event);
+    process.kill(gatewayPid(), 'SIGHUP');
+    await logged(event, before + 1);
   }
 
   it('presents a supplied certificate, follows a swapped link to a new one and a password, and keeps open connections', async () => {
@@ -244,15 +262,31 @@ describe('listen in config/redis.toml', () => {
     );
   });
 
-  it('reloads the certificate on SIGHUP, and keeps it if the new one is broken', async () => {
-    const ca = await publish('c');
-    process.kill(gatewayPid(), 'SIGHUP');
-    await logged('certificate-reloaded', 2);
-    expect(await ask(secure({ ca }), 'PING')).toMatch(/^-NOAUTH/);
+  it('reloads an overwritten certificate on SIGHUP without a password file, keeps open connections, and ignores a broken one', async () => {
+    const overwrite = async (version: string): Promise<string> => {
+      const authority = await createAuthority(version.repeat(32));
+      const { key, cert } = await issueServerCertificate(authority, [host]);
+      writeFileSync(cluster.path('own.key'), key);
+      writeFileSync(cluster.path('own.crt'), cert);
+      return authority.certificate;
+    };
+    await cluster.ok('stop', 'redis');
+    const first = await overwrite('c');
+    configure(`listen = "${host}:${port}"`, 'certificate_file = "own.crt"', 'key_file = "own.key"');
+    await cluster.ok('start', 'redis');
+    const open = secure({ ca: first });
+    open.write('PING\n');
+    expect(String(await once(open, 'data'))).toMatch(/^-NOAUTH/);
+    // A poll logs nothing while the files are unchanged, so only the signal can cause this line.
+    await hangUpUntil('certificate-reloaded');
 
-    writeFileSync(cluster.path('secret/cert'), readFileSync(cluster.path('a/cert')));
-    process.kill(gatewayPid(), 'SIGHUP');
-    await logged('certificate-not-reloaded');
+    const ca = await overwrite('d');
+    await hangUpUntil('certificate-reloaded');
+    expect(await ask(secure({ ca }), 'PING')).toMatch(/^-NOAUTH/);
+    expect(await ask(open, 'PING')).toMatch(/^-NOAUTH/);
+
+    writeFileSync(cluster.path('own.crt'), first);
+    await hangUpUntil('certificate-not-reloaded');
     expect((await cluster.json('restart', 'redis')).error?.message).toContain('is not the key of');
     expect(await ask(secure({ ca }), 'PING')).toMatch(/^-NOAUTH/);
   });
@@ -264,9 +298,12 @@ const ping = () => ask(connect(port, host), 'PING');
 describe('omnikv start --redis PORT', () => {
   useCluster('--nodes', '1', '--redis');
 
-  it('opens a port with a new password, which later starts keep', async () => {
+  it('protects a port that never had a password with a new one, which later starts keep', async () => {
     await cluster.ok('start');
+    await startOpen();
+    expect(await ping()).toBe('+PONG\r\n');
     const printed = await cluster.ok('start', '--redis', String(port));
+    expect(await ping()).toMatch(/^-NOAUTH/);
     const password = readFileSync(cluster.path('config', 'gateway.password'), 'utf8').trim();
     expect(printed).toContain(
       `REDIS_URL=redis://default:$(cat config/gateway.password)@${host}:${port}`,
