@@ -131,9 +131,12 @@ describe.each([false, true])('at a terminal: %s', (isAtTerminal) => {
     },
   );
 
-  test('a lost lock ends the whole job', async () => {
-    const run = new Run(lockWith('--ttl 1500ms'), TREE, isAtTerminal);
-    const pids = await run.pidsOf(...WORKERS);
+  test.each([
+    ['dies of', TREE, WORKERS],
+    ['ignores', 'sh worker child & exec sh worker job', ['child', 'job']],
+  ])('a lost lock ends the whole job, whose command %s SIGTERM', async (_, job, names) => {
+    const run = new Run(lockWith('--ttl 1500ms'), job, isAtTerminal);
+    const pids = await run.pidsOf(...names);
     await run.signal('SIGSTOP');
     await run.survivors([]);
     await run.signal('SIGCONT');

@@ -222,8 +222,8 @@ describe('with a command', () => {
     const at = ['--dir', await line()];
     await project.run([...words.split(' '), ...at]);
     await project.ok('crash', '1', ...at);
-    // A new node must not take the cluster for unused. One case of each kind shows that.
-    if (['status', 'get missing'].includes(words)) await project.ok('recover', ...at);
+    // A new node must not take the cluster for unused.
+    await project.ok('recover', ...at);
     child.stdin.end();
     const { stderr } = await ended;
     expect(stderr.includes('no client connected'), stderr).toBe(warns);
@@ -238,11 +238,16 @@ describe('with a command', () => {
     expect((await ended).stderr).not.toContain('no client');
   });
 
-  it('dies of a SIGINT that kills its command', async () => {
-    const { child, line, stop } = dev(shell('echo; exec cat'));
+  it.each([
+    ['echo; exec cat', true, 'SIGINT'],
+    ['trap "exit 130" INT; echo; while :; do sleep 0.1; done', true, 130],
+    ['echo; kill -INT $$', false, 130],
+  ])('dies of a SIGINT only with its command: %s', async (script, isSignalled, expected) => {
+    const { child, line, ended } = dev(shell(script));
     await line();
-    await stop('SIGINT');
-    expect(child.signalCode).toBe('SIGINT');
+    if (isSignalled) child.kill('SIGINT');
+    await ended;
+    expect(child.signalCode ?? child.exitCode).toBe(expected);
     expect(readdirSync(project.path('tmp'))).toEqual([]);
   });
 

@@ -15,11 +15,8 @@ interface NodeJson {
   readonly links: Readonly<Record<string, { readonly state: string }>>;
 }
 
-/** Under load, chaos needs five nodes to have two of them fail at once. */
-const NODE_COUNT = IS_WHOLE_SWEEP ? 5 : 3;
-const LAST = String(NODE_COUNT);
-
-const cluster = runningCluster(NODE_COUNT);
+/** With five nodes, chaos lets two fail at once, and verify compares more than a quorum. */
+const cluster = runningCluster(5);
 
 async function statesOf(): Promise<string> {
   const { nodes } = await cluster.json('status');
@@ -31,7 +28,7 @@ async function ballotN(): Promise<number> {
   return parseBallot(ballot as string)?.n ?? 0;
 }
 
-const ALL_RUN = Array(NODE_COUNT).fill('running').join(' ');
+const ALL_RUN = 'running running running running running';
 
 const BRIEF = ['--concurrency', '8', '--keys', '20', '--duration', '200ms'];
 
@@ -94,14 +91,12 @@ describe('pause and resume', () => {
     expect(nodes[0]?.links['2']?.state).toBe('paused');
     await cluster.ok('put', 'during', '1');
     const verified = await cluster.run(['verify']);
-    expect(verified.stdout).toMatch(
-      new RegExp(`^${NODE_COUNT - 1} nodes have applied 0\\.\\.\\d+ with digest [0-9a-f]+$`, 'm'),
-    );
+    expect(verified.stdout).toMatch(/^4 nodes have applied 0\.\.\d+ with digest [0-9a-f]+$/m);
     expect(verified.stderr).toContain('node 2 is paused: not compared');
     expect((await cluster.run(['recover', '2'])).stderr).toMatch(/next: omnikv resume 2/);
     expect(await cluster.ok('resume')).toBe('node 2 resumed');
     await cluster.ok('resume', '2');
-    expect(await cluster.ok('verify')).toMatch(new RegExp(`^${NODE_COUNT} nodes have applied`));
+    expect(await cluster.ok('verify')).toMatch(/^5 nodes have applied/);
   });
 
   it('S3: a resumed leader has lost its ballot, and serves no stale read', async () => {
@@ -129,12 +124,12 @@ describe('pause and resume', () => {
   });
 
   it('pause rejects a node that cannot be paused, and then pauses none', async () => {
-    await cluster.ok('crash', LAST);
-    const refused = await cluster.json('pause', '1', LAST);
+    await cluster.ok('crash', '5');
+    const refused = await cluster.json('pause', '1', '5');
     expect(refused).toMatchObject({ status: 69, error: { code: 'OMNIKV_NODE_DOWN' } });
     expect(await statesOf()).toBe(ALL_RUN.replace(/running$/, 'down'));
     expect((await cluster.json('chaos', '--for', '1s')).error?.suggestions).toEqual([
-      `omnikv recover ${LAST}`,
+      'omnikv recover 5',
     ]);
     await cluster.ok('recover');
   });
@@ -221,7 +216,7 @@ describe('chaos', () => {
 
 describe('verify', () => {
   it('says that there is nothing to compare instead of reporting equal states', async () => {
-    await cluster.ok('stop', ['2', '3', '4', '5'].slice(0, NODE_COUNT - 1).join());
+    await cluster.ok('stop', '2,3,4,5');
     const answer = await cluster.json('verify');
     expect(answer).toMatchObject({ status: 69, error: { code: 'OMNIKV_UNREACHABLE' } });
   });

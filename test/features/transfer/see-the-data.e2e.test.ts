@@ -22,7 +22,9 @@ beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1', '--redis');
   await cluster.ok('start');
   redis = new Redis({ path: join(cluster.directory, 'run/redis.sock') });
-  await redis.rpush('backlog', ...Array.from({ length: 50_000 }, (_, at) => at));
+  // The length of this list does not fit 16 bits.
+  for (const from of [0, 50_000])
+    await redis.rpush('backlog', ...Array.from({ length: 50_000 }, (_, at) => from + at));
   await redis.set('café', MARKUP);
   await redis.select(3);
   await redis.hset('app:hash', 'data', '{"id":12345678901234567890}', MARKUP, '\u001b[2J');
@@ -91,7 +93,7 @@ it('usage sums by database and prefix, and names the largest key', async () => {
       { db: 3, keyCount: 6 },
       { db: 3, prefix: 'app:', keyCount: 5 },
     ],
-    largest: [{ key: 'backlog', type: 'list', length: 50_000 }],
+    largest: [{ key: 'backlog', type: 'list', length: 100_000 }],
   });
   expect(await linesOf('usage', 'app:', '--db', '0')).toEqual(['0 keys, 0 B']);
 });
@@ -99,7 +101,7 @@ it('usage sums by database and prefix, and names the largest key', async () => {
 it('queues lists the lists, but no other sorted set or stream', async () => {
   expect(await linesOf('queues')).toEqual([
     'QUEUE    DB  KIND          WAITING  OVERDUE  RUNNING  FAILED  OLDEST  TREND  PARTS',
-    'backlog  0   unrecognised  50000    -        -        -       -       -      list 50000',
+    'backlog  0   unrecognised  100000   -        -        -       -       -      list 100000',
   ]);
   expect(await cluster.json('queues', '--db', '3')).toMatchObject({ queues: [], queueCount: 0 });
 });
@@ -133,7 +135,7 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
   });
 
   it('begins with the overview, which has the trends and the slow log, and no fault controls', async () => {
-    await textOf('.queues li').toContain('50,000');
+    await textOf('.queues li').toContain('100,000');
     await textOf('[aria-label="Memory"]').toMatch(/MiB of [\d.]+ [MG]iB \(\d+%\)/);
     await textOf('[aria-label="Commands per second"] b').toMatch(/^\d/);
     await redis.config('SET', 'slowlog-log-slower-than', '0');
@@ -217,13 +219,13 @@ describe.skipIf(findChromium() === undefined)(`the data in a browser${withoutBro
   });
 
   it('opens a long list page by page', async () => {
-    await follow('list 50,000');
-    await textOf('.pane .facts').toContain('50,000 elements');
+    await follow('list 100,000');
+    await textOf('.pane .facts').toContain('100,000 elements');
     await press('Next', '.pane');
     await textOf('.pane li pre').toBe('100');
     expect(await page.locator('.pane li').count()).toBe(100);
     await press('Last', '.pane');
-    await textOf('.pane li pre').toBe('49900');
+    await textOf('.pane li pre').toBe('99900');
     await follow('Overview');
     await follow('Keys');
   });
