@@ -211,15 +211,24 @@ describe.each(SHAPES)('of %i nodes', (nodeCount, blockedCounts) => {
       await expectNoneStopped(obstacle, 'restart', '--rolling');
     });
 
-    // Where a minority is free, each command must also start it. Elsewhere it keeps running.
-    const startsFree = free.length > 0 && free.length < blocked.length;
+    /**
+     * The free nodes that are down before a command. If half or most of the nodes are free, `start`
+     * and `recover` take turns to start one of them, because each start of a node costs CPU time.
+     */
+    function downBefore(command: string, obstacle: Obstacle): number[] {
+      if (obstacle.blocksAll || free.length < blocked.length) return free;
+      const turn = (OBSTACLES.indexOf(obstacle) + nodeCount) % 2 === 0 ? 'start' : 'recover';
+      return command === turn ? free.slice(0, 1) : [];
+    }
+
     it.each(OBSTACLES)('$name fails each command, and costs no other node', async (obstacle) => {
       await cluster.ok('crash', blocked.join());
       await place(obstacle);
       for (const command of ['start', 'recover']) {
-        if (startsFree) await cluster.ok('crash', free.join());
+        const down = downBefore(command, obstacle);
+        if (down.length > 0) await cluster.ok('crash', down.join());
         await expectFailure(obstacle, command);
-        expect(running(), command).toEqual(startsFree && obstacle.blocksAll ? [] : free);
+        expect(running(), command).toEqual(obstacle.blocksAll ? [] : free);
       }
       await expectNoneStopped(obstacle, 'restart');
     });

@@ -115,7 +115,9 @@ describe('a running cluster of three nodes', () => {
       await cluster.ok('start', '--dir', directory);
       expect(await cluster.ok('incr', 'n', '--dir', directory)).toBe('21');
     }
+    expect(cluster.livingProcesses()).toHaveLength(6);
     await cluster.ok('destroy', '--yes', '--dir', copy);
+    expect(cluster.livingProcesses()).toHaveLength(3);
   });
 
   it('serves on while a node whose data is removed exits, instead of writing to unlinked files (S12)', async () => {
@@ -153,14 +155,21 @@ describe('a running cluster of one node', () => {
     expect(cluster.livingProcesses()).toEqual(before);
     expect(await cluster.ok('get', 'key')).toBe('5');
   });
+});
 
-  it.each(['stop', 'crash 1', 'restart 1', 'destroy --yes'])(
-    "needs no file in run/ for %s to find the node's process (D29, S5)",
+describe('a running cluster of two nodes', () => {
+  const cluster = new TempCluster('lab');
+  beforeAll(() => start(cluster, 2));
+  afterAll(() => cluster.dispose());
+
+  it.each(['stop', 'crash 2', 'restart 2', 'destroy --yes'])(
+    "needs no file in run/ for %s to find the last node's process (D29, S5)",
     async (command) => {
       await cluster.ok('start');
-      const [osPid, ...others] = cluster.livingProcesses();
-      expect([osPid, others]).toEqual([expect.any(Number), []]);
-      for (const name of ['node1.json', 'node1.spawn.json']) rmSync(cluster.path('run', name));
+      const { nodes } = await cluster.json('status');
+      const { osPid } = (nodes as { osPid: number }[])[1]!;
+      expect(cluster.livingProcesses()).toContain(osPid);
+      for (const name of ['node2.json', 'node2.spawn.json']) rmSync(cluster.path('run', name));
       await cluster.ok(...command.split(' '));
       expect(cluster.livingProcesses()).not.toContain(osPid);
     },

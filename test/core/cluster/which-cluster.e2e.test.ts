@@ -101,15 +101,17 @@ describe('in a folder below a cluster', () => {
     expect(readdirSync(to!).sort()).toEqual(['config', 'node1']);
   });
 
-  it('destroy removes a cluster outside the git repository if the user names it', async () => {
+  it('destroy removes a running cluster outside the git repository if the user names it', async () => {
     const named = new TempCluster('home');
     onTestFinished(() => named.dispose());
     await named.ok('init', '--nodes', '1');
+    await named.ok('start');
     const below = folderIn(named, 'project/src');
     mkdirSync(named.path('project/.git'));
     const environment = { OMNIKV_DIR: named.directory };
     expect((await named.run(['destroy', '--yes'], { ...below, environment })).status).toBe(0);
     expect(readdirSync(named.directory)).toEqual(['project']);
+    expect(named.livingProcesses()).toEqual([]);
   });
 });
 
@@ -195,7 +197,9 @@ describe('S17: a second directory', () => {
     await cluster.ok('stop');
     renameSync(cluster.directory, `${cluster.directory}.moved`);
     mkdirSync(cluster.directory);
-    await okInCopy('adopt', 'start', 'put key 6', 'stop');
+    await okInCopy('adopt', 'start');
+    expect((await inCopy('get key')).stdout).toBe('5\n');
+    await okInCopy('put key 6', 'stop');
     expect((await cluster.run(['start', '--dir', `${cluster.directory}.moved`])).status).toBe(65);
   });
 

@@ -142,8 +142,11 @@ it('a cluster grows from one node to three and five and shrinks again, removing 
   onTestFinished(() => cluster.dispose());
   await begin(1);
   const load = await startLoad();
-  await cluster.ok('member', 'add', '--count', '2');
+  // The new nodes must outlive the command's process.
+  const added = await cluster.run(['member', 'add', '--count', '2'], { process: 'own' });
+  expect(added.status, added.stderr).toBe(0);
   expect(await members()).toEqual([1, 2, 3]);
+  expect(cluster.livingProcesses()).toHaveLength(3);
   await cluster.ok('member', 'add', '--count', '2');
   await load.hasGoneOn();
   expect(await members()).toEqual([1, 2, 3, 4, 5]);

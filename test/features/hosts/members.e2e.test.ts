@@ -26,9 +26,8 @@ const DB3 = ['--dir', 'db3'];
 
 const onFirst = (line: string) => cluster.run([...line.split(' '), ...DB1]);
 
-async function join(name: string, ...flags: readonly string[]) {
+async function join(address: string, ...flags: readonly string[]) {
   const { invitation } = await cluster.json('invite', 'node', ...DB1);
-  const address = `${name}:${name === THREE ? thirdPort : port}`;
   return await cluster.run(['join', String(invitation), '--listen', address, ...flags]);
 }
 
@@ -72,7 +71,8 @@ beforeAll(async () => {
   await cluster.ok('init', '--nodes', '1', '--listen', `${ONE}:${port}`, '--zone', 'z1', ...DB1);
   await cluster.ok('start', ONE, ...DB1);
   for (const at of [2, 3]) {
-    const { status, stderr } = await join(NAMES[at - 1]!, '--zone', `z${at}`, '--dir', `db${at}`);
+    const address = at === 2 ? `${TWO}:${port}` : `${THREE}:${thirdPort}`;
+    const { status, stderr } = await join(address, '--zone', `z${at}`, '--dir', `db${at}`);
     expect([status, stderr]).toEqual([0, expect.not.stringContaining('another member')]);
     if (at === 3)
       appendFileSync(cluster.path('db3/config/node3.toml'), `listen = "127.0.0.1:${httpPort}"\n`);
@@ -215,9 +215,11 @@ it('the audit log says who has removed which host, and that the other removal di
 });
 
 it("join names an address that a member has, and recover says that it starts only its host's nodes", async () => {
-  expect((await join(ONE, '--dir', 'wrong')).stderr).toMatch(
+  expect((await join(`${ONE}:${port}`, '--dir', 'wrong')).stderr).toMatch(
     /another member already has[^]*node9\.toml/,
   );
+  const { status, stderr } = await join(`${ONE}:${thirdPort}`, '--dir', 'beside');
+  expect([status, stderr]).toEqual([0, expect.not.stringContaining('another member')]);
   await cluster.ok('crash', '1', ...DB1);
   expect((await cluster.run(['recover', ...DB2])).stderr).toContain('no node of this host is down');
 });
