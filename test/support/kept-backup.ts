@@ -3,6 +3,7 @@
 import { onTestFinished, vi } from 'vitest';
 
 import type { BackupOverview } from '../../src/features/backup/admin/backup-overview.ts';
+import type { CliOptions } from './cli.ts';
 import { MockBucket, type Behaviour } from './mock-bucket.ts';
 import { S3_KEYS, useS3Endpoint } from './s3-server.ts';
 import { testCluster, type TempCluster } from './temp-cluster.ts';
@@ -37,11 +38,12 @@ export function untilPrinted(
   cluster: TempCluster,
   words: readonly string[],
   text: string | RegExp,
+  options: CliOptions = {},
 ): Promise<string> {
   let output = '';
   const ask = async () => {
     if (output !== '') await pace();
-    const { stdout, stderr } = await cluster.run(words);
+    const { stdout, stderr } = await cluster.run(words, options);
     output = stdout + stderr;
     return (typeof text === 'string' ? output.includes(text) : text.test(output)) && output;
   };

@@ -51,10 +51,12 @@ it('counts a gap if the location was emptied while its archiver was stopped (Y27
   await archiver.stop('SIGTERM');
 });
 
-it('lists two archives, and forgets the one that an admin names', async () => {
+it('lists two archives that are written at the same time, and forgets the one that an admin names', async () => {
+  const first = await followInTest(old, cluster);
   await followInTest(next, cluster);
   for (const path of [old, next])
     await untilPrinted(cluster, ['status'], `archive ${path}: had every write`);
+  await first.stop('SIGTERM');
   await expect(cluster.ok('backup', 'typo', '--no-archive')).rejects.toThrow(/know no archive/);
   await cluster.ok('backup', old, '--no-archive');
   await cluster.ok('restart');

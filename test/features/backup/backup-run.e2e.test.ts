@@ -1,12 +1,13 @@
 /** `omnikv run` supervises its own archiver, and takes over one that a command has started (Y67). */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../../bench/ports.ts';
 import { processesOf } from '../../../scripts/support/processes.js';
+import { RUN_FILE_CHECK_MS } from '../../../src/core/base/limits.ts';
 import type { ArchiverRecord } from '../../../src/features/backup/cluster/archiver-record.ts';
 import {
   backupIn,
@@ -18,11 +19,15 @@ import {
 import { OMNIKV, RunProcess, type RunOptions } from '../../support/run-process.ts';
 import { S3_KEYS } from '../../support/s3-server.ts';
 import type { TempCluster } from '../../support/temp-cluster.ts';
-import { until } from '../../support/until.ts';
+import { during, pace, until } from '../../support/until.ts';
 
 /** Each frozen child takes two of the five seconds that a node has to stop, and a busy machine the rest. */
 const LONG_GRACE = {
   NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, '../../support/long-grace.cjs'))}`,
+};
+const HALF_A_MINUTE_LATER = {
+  nodeOptions: ['--require', join(import.meta.dirname, '../../compat/shifted-clock.cjs')],
+  environment: { OMNIKV_TEST_SHIFT_MS: '30000' },
 };
 const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 
@@ -91,11 +96,14 @@ describe('start --backup beside run', () => {
     await cluster.ok('start', '--backup', 's3://acme-backups/shop');
     const osPid = await untilArchiver(cluster, 'running');
     await node.logged('not-supervised');
-    // The archiver writes its record again only when its state changes.
-    const record = recordOf(cluster);
-    const older = { ...record, startedAtMs: record.startedAtMs! - 30_000 };
-    writeFileSync(cluster.path('run/backup.state'), JSON.stringify(older));
-    await untilPrinted(cluster, ['status'], 'has not taken the archiver over');
+    // The archiver's age must go on growing while it checks its record.
+    const { startedAtMs } = recordOf(cluster);
+    await during(4 * RUN_FILE_CHECK_MS, async () => {
+      await pace();
+      expect(await untilArchiver(cluster, 'running')).toBe(osPid);
+      expect(recordOf(cluster).startedAtMs).toBe(startedAtMs);
+    });
+    await untilPrinted(cluster, ['status'], 'has not taken the archiver over', HALF_A_MINUTE_LATER);
     expect((await backupIn(cluster)).archiver).toMatchObject({ state: 'running', osPid });
   });
 

@@ -2,11 +2,16 @@
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
+import { nodeFileSystem } from '../../../src/core/base/platform/node/node-file-system.ts';
+import { ClusterLayout } from '../../../src/core/config/cluster-layout.ts';
+import { parseNetwork } from '../../../src/core/config/network-config.ts';
 import { openCatalog } from '../../../src/features/backup/archive/index.ts';
 import { awaitArchive } from '../../../src/features/backup/archive/recent-flushes.ts';
 import { readKeyFile } from '../../../src/features/backup/object-store/index.ts';
+import { rescueEmpty } from '../../../src/features/backup/rescue/index.ts';
+import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
 import { envelopeOf } from '../../support/cli.ts';
 import { printedIn } from '../../support/printed-command.ts';
@@ -18,19 +23,23 @@ vi.setConfig({ testTimeout: 400_000 });
 
 const drill = new RotationDrill('127.0.0.170');
 const { db1 } = drill;
-const [safe, laptop] = [drill.newDirectory(), drill.newDirectory()];
+const [safe, laptop, shop] = [drill.newDirectory(), drill.newDirectory(), drill.newDirectory()];
 const [archive, keyFile, temporary] = [safe.path('archive'), safe.path('key'), safe.path('tmp')];
 const FOLLOW = ['--dir', db1.directory, '--key-file', keyFile, '--interval', '100ms'];
 const KEY_COUNT = 4;
 let archiver: ArchiverProcess;
 
-async function rehearse(tls: string, { source = archive, place = laptop, maxLag = '1h' } = {}) {
+/** Only a command in its own process shows that the clean-up has ended before the exit. */
+async function rehearse(
+  tls: string,
+  { source = archive, place = laptop, maxLag = '1h', hasOwnProcess = false } = {},
+) {
   const saved = ['--keep-authority', safe.path(tls), '--key-file', keyFile];
-  const words = [source, ...saved, '--max-lag', maxLag];
+  const words = ['rescue', source, ...saved, '--max-lag', maxLag, '--dry-run', '--json'];
   // The shared process of the commands gets this process's variables.
   vi.stubEnv('TMPDIR', temporary);
   const result = await place
-    .run(['rescue', ...words, '--dry-run', '--json'])
+    .run(words, { process: hasOwnProcess ? 'own' : 'shared' })
     .finally(() => vi.unstubAllEnvs());
   expect(readdirSync(temporary)).toEqual([]);
   return { status: result.status, ...envelopeOf(result) };
@@ -42,6 +51,41 @@ async function untilArchived(value: string): Promise<void> {
   const catalog = await openCatalog(archive, await readKeyFile(keyFile));
   const options = { timeoutMs: DEADLINE_MS, signal: new AbortController().signal };
   expect(await awaitArchive(catalog, ({ toIdx }) => toIdx >= Number(version), options)).toBe(true);
+}
+
+/**
+ * Runs a rescue in an empty directory up to its question, and returns how long it has watched the
+ * archive. Each poll moves the monotonic clock on by half of the required silence.
+ */
+async function watchedMsOf(silenceMs: number): Promise<number> {
+  let watchedMs = 0;
+  const uptime = process.uptime.bind(process);
+  const clock = vi.spyOn(process, 'uptime').mockImplementation(() => uptime() + watchedMs / 1_000);
+  onTestFinished(() => clock.mockRestore());
+  const layout = new ClusterLayout({ directory: laptop.directory, fileSystem: nodeFileSystem });
+  const rescue = rescueEmpty(layout, {
+    features: CLUSTER_FEATURES,
+    archive,
+    from: [],
+    key: await readKeyFile(keyFile),
+    authority: undefined,
+    isAuthorityNew: true,
+    network: parseNetwork(drill.addressOf(db1), undefined),
+    clusterId: undefined,
+    skipsUnreadable: false,
+    takesOver: false,
+    silenceMs,
+    timeoutMs: DEADLINE_MS,
+    operator: {
+      askForAccess: () => Promise.resolve(undefined),
+      confirm: () => Promise.reject(new Error('the operator declines')),
+      onStep(step) {
+        if (step.startsWith('watching the archive')) watchedMs += silenceMs / 2;
+      },
+    },
+  });
+  await expect(rescue).rejects.toThrow('the operator declines');
+  return watchedMs;
 }
 
 function filesOf(directory: string): string[] {
@@ -75,7 +119,7 @@ afterAll(async () => {
 it('restores beside a running cluster, and leaves nothing behind', async () => {
   const id = clusterIdOf(db1);
   for (const place of [laptop, db1]) {
-    expect(await rehearse('old', { place })).toMatchObject({
+    expect(await rehearse('old', { place, hasOwnProcess: place === laptop })).toMatchObject({
       status: 0,
       outcome: 'rehearsed',
       keyCount: KEY_COUNT,
@@ -122,7 +166,8 @@ it('changes no object, and fails for a damaged one', async () => {
   const bytes = readFileSync(largest);
   bytes[bytes.length >> 1]! ^= 1;
   writeFileSync(largest, bytes);
-  expect((await rehearse('old', { source })).error?.code).toBe('OMNIKV_NOT_RESCUED');
+  const { error } = await rehearse('old', { source, hasOwnProcess: true });
+  expect(error?.code).toBe('OMNIKV_NOT_RESCUED');
 });
 
 it("fails for another cluster's tls/, and for one from before a rotation", async () => {
@@ -138,12 +183,16 @@ it("fails for another cluster's tls/, and for one from before a rotation", async
   expect(await rehearse('new')).toMatchObject({ status: 0, authority: 'current' });
 });
 
-it('leads from a stale tls/ to a new authority, and invites each client with its old rights', async () => {
-  const shop = drill.newDirectory();
+it("waits out the whole silence of a lost cluster's archive in an empty directory", async () => {
   await shop.ok('join', await drill.invite('writer', 'shop', '--prefix', "it's/"));
   await untilArchived('last');
   await archiver.stop();
   await db1.ok('stop');
+  // However slow the machine is, the last write is more recent than half of this silence.
+  expect(await watchedMsOf(3_600_000)).toBe(3_600_000);
+});
+
+it('leads from a stale tls/ to a new authority, and invites each client with its old rights', async () => {
   const next = drill.newDirectory();
   const input = [safe.path('old/ca.pem'), safe.path('old/ca.key'), keyFile]
     .map((path) => readFileSync(path, 'utf8'))

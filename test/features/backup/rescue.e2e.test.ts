@@ -54,7 +54,7 @@ it('changes nothing beside a quorum', async () => {
   await until(isKnown, 'node 3 to know of the archive');
 });
 
-it('counts only the silence that it has watched', async () => {
+it('counts only the silence that it has watched, up to the 30 s that a rescue needs', async () => {
   await db3.ok('stop');
   await db1.ok('put', 'late', '2');
   await untilPrinted(safe, ['export', archive, '--key-file', keyFile, '--native-only'], '"late"');
@@ -76,6 +76,8 @@ it('counts only the silence that it has watched', async () => {
   expect(await silenceAfter({ beforePollMs: 3_000, duringPollMs: 2_000 })).toBe(5_000);
   expect(await silenceAfter({ beforePollMs: 60_000 })).toBe(9_000);
   expect(await silenceAfter({ duringPollMs: 60_000 })).toBe(13_000);
+  for (const silentMs of [21_000, 29_000, 37_000])
+    expect(await silenceAfter({ beforePollMs: 4_000, duringPollMs: 4_000 })).toBe(silentMs);
 });
 
 it('never goes on without an archive that it cannot read', async () => {

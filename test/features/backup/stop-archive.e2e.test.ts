@@ -9,7 +9,7 @@ import { checkStoppedArchive } from '../../../src/features/backup/cli/stopped-ar
 import { findArchiver } from '../../../src/features/backup/cluster/archiver-record.ts';
 import { CLUSTER_FEATURES } from '../../../src/features/cluster.ts';
 import { ArchiverProcess } from '../../support/archiver-process.ts';
-import { newCluster, untilArchiver } from '../../support/kept-backup.ts';
+import { newCluster, untilArchiver, untilPrinted } from '../../support/kept-backup.ts';
 
 const UP_TO_DATE = 'the archive is up to date';
 
@@ -46,9 +46,10 @@ describe('stop', () => {
   });
 
   it('warns after a killed archiver, completes the archive as advised, and notices lost snapshots', async () => {
-    const { cluster, archive, osPid } = await archivedCluster();
+    const { cluster, archive, osPid } = await archivedCluster(newCluster(), ['--nodes', '3']);
     const stop = () => cluster.run(['stop', '--timeout', '60s']);
     const start = () => cluster.ok('start').then(() => untilArchiver(cluster, 'running'));
+    await untilPrinted(cluster, ['status'], 'had every write');
     process.kill(osPid, 'SIGKILL');
     await untilArchiver(cluster, 'down');
     await cluster.ok('put', 'order', 'paid');
