@@ -34,6 +34,8 @@ export class OverwrittenKeys {
   readonly #pieces = new PieceSorter();
   /** The number of pieces of each key that a client deleted while it was read. */
   readonly #vanished = new Map<string, number>();
+  /** The latest piece of the current key, until a further page shows whether it is the last. */
+  #held: KeyPiece | undefined;
 
   /** `clock` is the leader's. The caller must close the result. */
   constructor(
@@ -58,7 +60,7 @@ export class OverwrittenKeys {
         let sizeBytes = 0;
         for (const found of await withFieldTtls(reader, run)) {
           if ('reason' in found) this.#leaveOut(found);
-          else if (!isNative(found)) this.#addPiece(found);
+          else if (!isNative(found)) this.#addPage(found);
           else {
             sizeBytes += found.content.value.length;
             if (sizeBytes > MAX_VALUE_BYTES || natives.at(-1)!.length === MAX_KEYS_PER_READ) {
@@ -88,6 +90,19 @@ export class OverwrittenKeys {
     this.#pieces.close();
   }
 
+  /** A page of a collection can be empty, even the last one, but a part in an export cannot. */
+  #addPage(page: KeyPiece): void {
+    if (page.content.type === 'string' || page.content.value.length > 0) {
+      const previous = this.#held;
+      if (previous !== undefined) this.#addPiece(previous);
+      this.#held = { ...page, part: previous === undefined ? 0 : previous.part + 1 };
+    }
+    const held = this.#held;
+    if (!page.isLast || held === undefined) return;
+    this.#held = undefined;
+    this.#addPiece({ ...page, part: held.part, content: held.content });
+  }
+
   #addPiece(piece: KeyPiece): void {
     const content = mapFieldTimes(piece.content, (times) => this.#withTtl(times));
     this.#pieces.add({ ...piece, ...this.#withTtl(piece), content });
@@ -110,7 +125,9 @@ export class OverwrittenKeys {
   }
 
   #leaveOut(found: Unfinished): void {
-    if (found.reason === undefined) this.#vanished.set(idOf(found), found.pieceCount);
+    const pieceCount = this.#held?.part ?? 0;
+    this.#held = undefined;
+    if (found.reason === undefined) this.#vanished.set(idOf(found), pieceCount);
     else
       throw new OmnikvError(
         'OMNIKV_OPERATIONS_FAILED',

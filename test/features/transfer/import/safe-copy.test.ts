@@ -1,8 +1,12 @@
 /** A copy is one state of its source (G100), and mixes with no other data (G101). */
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
+import { Input } from '../../../../src/core/files/index.ts';
+import { stageImport } from '../../../../src/features/transfer/formats/index.ts';
 import {
   checkStore,
   compareCopy,
@@ -18,6 +22,7 @@ import {
   type Writes,
 } from '../../../../src/features/redis/key-readers/index.ts';
 import { exchangeOf } from '../../redis/rdb/local-files.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { localClient } from '../../redis/key-readers/local-client.ts';
 
@@ -273,6 +278,25 @@ describe('a merge', () => {
       { key: 'cart', value: [['ink', '3', { ttlMs: 9_000 }]], exportedRecords: 2 },
       { key: 'jobs', value: ['new'], exportedRecords: 0 },
     ]);
+  });
+
+  it.each([
+    [1, 400_000],
+    [5, 60_000],
+  ])('can bring back a list whose %i elements of %i bytes fill its pages', async (count, size) => {
+    const jobs = Array.from({ length: count }, (_, at) => String(at).repeat(size));
+    run(target, `DEL cart jobs; RPUSH jobs ${jobs.join(' ')}`);
+    const path = join(testDirectory(), 'replaced.jsonl');
+    const save: CopyOptions['save'] = (keys) =>
+      Promise.resolve(writeFileSync(path, [...keys.lines()].join('')));
+    expect(await copy({ mode: 'merge', save })).toMatchObject({ imported: 9 });
+    const input = new Input(path, '');
+    const options = { format: 'any-json', readOperation: () => [] } as const;
+    const staged = await stageImport(input, options).finally(() => input.close());
+    const saved = [...staged.pieces()].flatMap(({ content }) => content.value as readonly string[]);
+    staged.close();
+    expect(staged).toMatchObject({ keyCount: 1, shortfall: undefined });
+    expect(saved.join() === jobs.join()).toBe(true);
   });
 
   it('saves the keys of a user who is confined to a prefix', async () => {
