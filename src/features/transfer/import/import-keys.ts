@@ -119,7 +119,9 @@ export async function importKeys(
     const keepsExisting = mode === 'keep';
     const writer = (copy = new PlainImport(client, { ...options, keepsExisting }));
     isHalfDone = true;
-    if (comparison.equalCount !== data.keyCount)
+    // A copy with one equal key has only equal ones. They can be fewer than `keyCount`, because each
+    // read of an RDB file leaves out the keys that have expired by then.
+    if ((comparison.equalCount ?? 0) === 0)
       await step(
         'importing',
         () => writer.store(data),

@@ -17,11 +17,12 @@ import {
   type ImportOptions,
 } from '../../../../src/features/transfer/import/index.ts';
 import {
+  RdbSource,
   RedisSource,
   type Exchange,
   type Writes,
 } from '../../../../src/features/redis/key-readers/index.ts';
-import { exchangeOf } from '../../redis/rdb/local-files.ts';
+import { exchangeOf, fileOf } from '../../redis/rdb/local-files.ts';
 import { testDirectory } from '../../../support/temporary-directory.ts';
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { localClient } from '../../redis/key-readers/local-client.ts';
@@ -103,10 +104,11 @@ interface CopyOptions extends Pick<ImportOptions, 'save'> {
   readonly mode?: ImportMode;
   readonly prefix?: string;
   readonly onImport?: () => void;
+  readonly data?: ImportData;
 }
 
 async function copy(options: CopyOptions = {}) {
-  return await importKeys(localClient(target), await open(options.prefix), {
+  return await importKeys(localClient(target), options.data ?? (await open(options.prefix)), {
     mode: options.mode ?? 'copy',
     isDryRun: false,
     skipsUnsupported: false,
@@ -238,6 +240,21 @@ describe('a repeated copy', () => {
       expect(await copy()).toMatchObject({ imported: 9 });
     },
   );
+
+  it('writes no key again if a key of an RDB file expires during the comparison', async () => {
+    const deadline = Buffer.alloc(8);
+    deadline.writeBigUInt64LE(BigInt(clock() + 60_000));
+    const session = `\xfc${deadline.toString('latin1')}\0\x07session\x03ada`;
+    const file = fileOf('REDIS0009', '\xfe\0', '\0\x04plan\x04gold', session);
+    const read = (position: number, length: number) => file.subarray(position, position + length);
+    const dump = { sizeBytes: file.length, read, close: () => undefined };
+    const options = { format: 'rdb', prefix: '', signal, note: () => undefined };
+    const openDump = () => checkStore(new RdbSource(dump, 'dump.rdb', clock), options);
+    expect(await copy({ data: await openDump() })).toMatchObject({ imported: 2 });
+    const data = await openDump();
+    advance(61_000);
+    expect(await copy({ data })).toMatchObject({ imported: 0, equalCount: 1, refusal: undefined });
+  });
 
   it('stays refused after a flush of another database', async () => {
     await copy();
