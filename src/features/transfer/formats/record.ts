@@ -60,8 +60,8 @@ export const MAX_REDIS_RECORD_LENGTH = 3 * MAX_REDIS_VALUE_BYTES;
 
 const EXPIRY_NAME =
   /(?<![a-z])(?:p?ttl(?:s|ms|secs?|seconds)?(?![a-z])|p?expir|time[ _-]?to[ _-]?live|valid[ _-]?until|ablauf(?:dat|zeit|frist|termin|(?![a-z])))/i;
-/** Numbers with at most a unit each, as in `60`, `PT1H` or `in 1 day 2 hours`. */
-const DURATION = /^\W*(?:in |pt?)?\d\S*(?: \S+(?: \d\S* \S+)*)?$/i;
+/** Numbers with at most a unit each, as in `60`, `PT1H`, `2d 3h 5m` or `in 1 day 2 hours`. */
+const DURATION = /^\W*(?:in |pt?)?\d\S*(?: [^\s\d]\S*)?(?: \d\S*(?: [^\s\d]\S*)?)*$/i;
 /** A part of a date or a time of day, a year, or a number in a JSON object. */
 const DATE = /\d[-/.:]\d|\d{4}|":\d/;
 

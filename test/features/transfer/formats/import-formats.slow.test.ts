@@ -456,6 +456,10 @@ describe('what cannot be imported faithfully', () => {
     for (const name of ['expires', 'Ablaufdatum'])
       expect((await read(`key,value,${name}\na,x,${time}\n`)).obstacles).toHaveLength(1);
   });
+
+  it.each(['1h 30m 15s', '2d 3h 5m', '5 Jan 31'])('is an expiry of %s', async (time) => {
+    expect((await read(`key,value,expires\na,x,${time}\n`)).obstacles).toHaveLength(1);
+  });
 });
 
 describe('an export', async () => {
