@@ -270,6 +270,11 @@ export class Dispatcher implements LinkOwner {
     }
   }
 
+  /** The next tick ends the call, or sends it if a busy leader extends its deadline. */
+  linkSkipped(call: Call): void {
+    this.#wakeAt(call, 0);
+  }
+
   linkClosed(link: NodeLink, ended: LinkEnd): void {
     const nowMs = this.nowMs();
     const wasOpen = this.#routing.isOpen(link.pid);

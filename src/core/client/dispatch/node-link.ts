@@ -29,6 +29,8 @@ export const SILENCE_MS = 500;
  * client's deadline.
  */
 const DEADLINE_SHARE = 0.95;
+/** A call that is further past its deadline has missed a tick, because the program was blocked. */
+const MAX_OVERDUE_MS = 10;
 
 export interface LinkOwner {
   readonly floorIdx: number;
@@ -42,6 +44,8 @@ export interface LinkOwner {
   needsRelayAt(nowMs: number): boolean;
   linkOpened(link: NodeLink, hello: NodeHello): void;
   linkAnswered(link: NodeLink, call: Call, body: ServerReplyBody): void;
+  /** The link returns a call without sending it, because its deadline has passed. */
+  linkSkipped(call: Call): void;
   /** The link is still connecting, and returns its queued calls in `unsent`. */
   linkSlow(link: NodeLink, unsent: readonly Call[]): void;
   /**
@@ -255,11 +259,19 @@ export class NodeLink {
   }
 
   #send(call: Call, nowMs: number): void {
+    const leftMs = Math.max(call.deadlineAtMs, call.stallsAtMs) - nowMs;
+    // Responses are read before deadlines are checked, and can let an expired call go on. Sending it
+    // would turn a certain failure into an unknown outcome (C4).
+    if (leftMs < -MAX_OVERDUE_MS && call.extensionMs === 0) {
+      call.link = undefined;
+      this.#owner.linkSkipped(call);
+      return;
+    }
     this.#sent.add(call);
     if (call.busyMs > 0) {
       this.#longCalls = [...this.#longCalls.filter(({ link }) => link === this), call];
     }
-    const remainingMs = (Math.max(call.deadlineAtMs, call.stallsAtMs) - nowMs) * DEADLINE_SHARE;
+    const remainingMs = leftMs * DEADLINE_SHARE;
     const body = call.exchange.body(this.#owner.floorIdx);
     // Mark the attempt before sending it, so that a sent request is never mistaken for unsent.
     call.exchange.attemptSent();
