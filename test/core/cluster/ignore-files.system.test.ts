@@ -53,11 +53,11 @@ const listing = (...files: string[]) => ({
 const SILENT = { warn: () => expect.unreachable() };
 
 /** Returns what `git add -A` would take, without the ignore files. */
-function added(directory: string): string[] {
+function added(directory: string, exclusion = '--exclude-standard'): string[] {
   const git = (...words: string[]) =>
     execFileSync('git', words, { cwd: directory, encoding: 'utf8', stdio: 'pipe' });
   git('init', '--quiet');
-  const names = git('ls-files', '--others', '--exclude-standard', '-z').split('\0');
+  const names = git('ls-files', '--others', exclusion, '-z').split('\0');
   return names.filter((name) => name !== '' && !name.endsWith('ignore'));
 }
 
@@ -107,7 +107,7 @@ it.each<[string, string, Record<string, string>]>([
   ['a folder with a .gitignore', '', { '.gitignore': '', 'tls/.npmignore': '' }],
   ['a package', '', { ...PACKAGE, 'config/.npmignore': '' }],
   ['a workspace', 'app/', { ...PACKAGE, 'app/package.json': '{}' }],
-])('in %s, at most ten lines to commit hide every private file', (_, inner, files) => {
+])('in %s, a few lines to commit hide every private file', (_, inner, files) => {
   const root = project(files);
   const place = {
     ...placeAt(join(root.directory, inner), CLUSTER_FEATURES),
@@ -121,12 +121,16 @@ it.each<[string, string, Record<string, string>]>([
     mkdirSync(dirname(join(place.directory, name)), { recursive: true });
     writeFileSync(join(place.directory, name), '');
   }
-  expect(root.read(`${inner}.gitignore`).match(/\n/g)!.length).toBeLessThanOrEqual(10);
+  expect(root.read(`${inner}.gitignore`).match(/\n/g)).toHaveLength(inner === '' ? 10 : 15);
   const visible = added(root.directory).filter((name) => !name.endsWith('package.json'));
   expect(visible).toEqual(own.map((name) => inner + name));
   const words = ['ls-files', '--others', '--exclude-standard', '*.gitignore'];
   const toCommit = execFileSync('git', words, { cwd: root.directory, encoding: 'utf8' });
   expect(toCommit).toBe(`${inner}.gitignore\n`);
+  // Hatch and gcloud read only the top file.
+  const packed = added(place.directory, '--exclude-from=.gitignore');
+  const secret = /ca(?:-1)?\.key$|\.password$|client\.pem$|(?<!rescue)\/file$/;
+  expect(packed.filter((name) => secret.test(name))).toEqual([]);
 });
 
 it("names a project's file that a folder's own ignore file hides, until that file negates it", () => {

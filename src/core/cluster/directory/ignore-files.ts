@@ -27,17 +27,26 @@ import { placeAt } from './find-cluster.ts';
 
 type Features = readonly ClusterFeature[];
 type Section = readonly [heading: string, ...patterns: string[]];
-/** Whether the cluster directory's `.gitignore` has the whole template, or only `IN_PROJECT`. */
+/** Whether the cluster directory's `.gitignore` has the whole template, or only `AT_TOP`. */
 type Form = 'full' | 'short';
 type Addition = readonly [path: string, sections: readonly Section[]];
 
 /** The template's files outside the five folders. The last wildcards also match a partial file. */
 const IN_PROJECT: Section = [
-  "# omnikv's old data and saved keys",
+  "# omnikv's data, secrets and saved keys",
   '/archive-copy/',
   '/data.old-[0-9]*T[0-9]*/',
   '/jobs-*.omnikv*',
   '/replaced-*.omnikv*',
+];
+/** Hatch and gcloud read no nested file, and would otherwise publish the data and secrets with the project. */
+const AT_TOP: Section = [
+  ...IN_PROJECT,
+  '/config/*.password',
+  '/data/node[0-9]*/',
+  '/data/old-[0-9]*T[0-9]*/',
+  '/tls/ca*.key',
+  '/tls/client.pem',
 ];
 const OF_NESTED = "# omnikv's data and secrets";
 /** Unlike those of the template, this section gains a pattern for each new file. */
@@ -92,7 +101,7 @@ function forCluster(directory: string, form: Form | undefined): Addition[] {
   }
   const own = forPackages(directory, sections).flatMap(([path, all]): Addition[] => {
     if (path !== gitignore || form === 'full') return [[path, all]];
-    return form === 'short' ? [[path, withYarn(directory, [IN_PROJECT])]] : [];
+    return form === 'short' ? [[path, withYarn(directory, [IN_PROJECT]).with(0, AT_TOP)]] : [];
   });
   // If `files` names a folder, some package managers read no ignore file above that folder.
   const folders = form === 'short' || isInside(directory, 'package.json') ? FOLDERS : [];
@@ -192,7 +201,7 @@ export function removeIgnoreFiles({ layout: { directory } }: Place): void {
   if (hidden.length === 0) {
     for (const name of ['.gitignore', '.dockerignore'])
       removeIfOwn(join(directory, name), sections);
-    removeIfOwn(join(directory, '.gitignore'), [IN_PROJECT]);
+    removeIfOwn(join(directory, '.gitignore'), [AT_TOP]);
   }
   for (const folder of FOLDERS) {
     const path = join(directory, folder, '.gitignore');
