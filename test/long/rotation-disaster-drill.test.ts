@@ -86,7 +86,7 @@ class Disaster {
 
   /** The rescue or the rehearsal of a page of the manual. */
   lineOf(page: string): string {
-    const text = codeBlocks(`docs/operate/${page}.md`, 'text').join('');
+    const text = codeBlocks(`docs/operate/${page}.md`, 'sh|text').join('');
     return `omnikv ${/rescue s3:.*/.exec(text)![0].replace(/s3:\S+/, this.archive)}`;
   }
 
