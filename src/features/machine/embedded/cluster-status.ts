@@ -54,9 +54,12 @@ function clusterStatusOf(
   const byLog = all.every(({ log }) => log !== undefined)
     ? all.toSorted((a, b) => compareLogs(b.log!, a.log!))
     : all;
+  // Fewer than half of the members may miss the quorum that decided an entry, which one of them has only fetched.
+  const [best] = byLog;
+  const isOutdone = best?.log !== undefined && all[0]!.appliedIdx > best.log.acceptedIdx;
   return {
     leader: all.find(({ isServing }) => isServing)?.pid,
-    newest: byLog[0]?.pid,
+    newest: (isOutdone ? all[0] : best)?.pid,
     members: members.map(describe),
   };
 }
