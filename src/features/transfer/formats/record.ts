@@ -62,6 +62,8 @@ const EXPIRY_NAME =
   /(?<![a-z])(?:p?ttl(?:s|ms|secs?|seconds)?(?![a-z])|p?expir|time[ _-]?to[ _-]?live|valid[ _-]?until|ablauf(?:dat|zeit|frist|termin|(?![a-z])))/i;
 /** Numbers with at most a unit each, as in `60`, `PT1H`, `2d 3h 5m` or `in 1 day 2 hours`. */
 const DURATION = /^\W*(?:in |pt?)?\d\S*(?: [^\s\d]\S*)?(?: \d\S*(?: [^\s\d]\S*)?)*$/i;
+/** A number with a unit of time among other words, as in `1 hour and 30 minutes`. */
+const TIME_SPAN = /\d\s*(?:sec(?:ond)?|min(?:ute)?|hour|day|week|month|year)s?\b/i;
 /** A part of a date or a time of day, a year, or a number in a JSON object. */
 const DATE = /\d[-/.:]\d|\d{4}|":\d/;
 
@@ -124,7 +126,7 @@ export function holdsExpiry(name: string, text: string): boolean {
   // 0 and -1 stand for no expiry, and `expired` with 1 is a flag.
   if (!/[1-9]/.test(time) || /^-1(?:\.0+)?$/.test(time)) return false;
   if (/expired$/i.test(name) && wholeNumberOf(time) === 1) return false;
-  return DURATION.test(time) || DATE.test(time);
+  return DURATION.test(time) || TIME_SPAN.test(time) || DATE.test(time);
 }
 
 export function droppedExpiry(noun: 'column' | 'field', name: string): string {

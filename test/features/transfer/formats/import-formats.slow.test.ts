@@ -457,7 +457,8 @@ describe('what cannot be imported faithfully', () => {
       expect((await read(`key,value,${name}\na,x,${time}\n`)).obstacles).toHaveLength(1);
   });
 
-  it.each(['1h 30m 15s', '2d 3h 5m', '5 Jan 31'])('is an expiry of %s', async (time) => {
+  const inWords = ['1h 30m 15s', '2d 3h 5m', '5 Jan 31', '1 hour and 30 minutes', 'about 2 hours'];
+  it.each([...inWords, '3 days from now'])('is an expiry of %s', async (time) => {
     expect((await read(`key,value,expires\na,x,${time}\n`)).obstacles).toHaveLength(1);
   });
 });
