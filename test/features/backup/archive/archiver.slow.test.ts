@@ -272,6 +272,39 @@ describe('the archiver', () => {
     expect([second.refusal?.code, s.gaps]).toEqual(['OMNIKV_ARCHIVE_DIFFERS', []]);
   });
 
+  it("still rejects older disks after their nodes have dropped the archive's last index (Y71)", () => {
+    const s = new Scenario();
+    const { cluster } = s;
+    const first = s.start();
+    s.write(2);
+    s.world.run(10_000);
+    const { keepFromIdx } = cluster;
+    s.write(4);
+    const boundIdx = cluster.stateMachine.appliedIdx;
+    s.write(8);
+    const digest = cluster.stateMachine.digest();
+    first.isAlive = false;
+    cluster.rollBack(12);
+    const plan = {
+      *recall() {
+        yield 1;
+        return { ageMs: 0, gapCount: 0, keepFromIdx };
+      },
+    };
+    expect(s.start(plan).refusal?.code).toBe('OMNIKV_ARCHIVE_DIFFERS');
+
+    // The cluster goes on serving, and at their bound the nodes give up the newest kept segments (Y2).
+    const { idx: compactedIdx } = s.write(40);
+    const readLog = cluster.readLog.bind(cluster);
+    cluster.readLog = function* (fromIdx) {
+      const page = yield* readLog(fromIdx);
+      const count = fromIdx < compactedIdx ? Math.max(0, boundIdx - fromIdx) : Infinity;
+      return { ...page, entries: page.entries.slice(0, count), compactedIdx };
+    };
+    expect([s.start(plan).refusal?.code, s.gaps]).toEqual(['OMNIKV_ARCHIVE_DIFFERS', []]);
+    expect(s.world.restore(LATEST)).toBe(digest);
+  });
+
   it("reports a store's error with its remedy", () => {
     const s = new Scenario();
     s.start();

@@ -59,7 +59,7 @@ export interface ArchivedCluster {
   /** Opens a new snapshot with every acknowledged write. */
   openSnapshot(): Task<Source & { readonly snapshotIdx: number }>;
   /** What a node remembers of this archive's last report. */
-  recall?(): Task<Pick<ReportedArchive, 'ageMs' | 'gapCount'> | undefined>;
+  recall?(): Task<Pick<ReportedArchive, 'ageMs' | 'gapCount' | 'keepFromIdx'> | undefined>;
   /** Never throws. The nodes recognize the archive by its `histories` if its host changes (Y39). */
   report(report: ArchiveReport, hasFailedAssertion?: boolean, histories?: readonly string[]): Task;
 }

@@ -19,6 +19,7 @@ import {
   type Tail,
 } from '../model/position.ts';
 import { encodeFirst, LOG_HEAD } from '../model/records.ts';
+import { partsOf } from '../model/runs.ts';
 import { scanLog } from '../read/read-entries.ts';
 import type { Context, GapCause } from './context.ts';
 import { archiveDiffers, measureDivergence } from './divergence.ts';
@@ -126,17 +127,41 @@ export class LogCopier {
       timeMs: stored.entryMs || stored.timeMs,
     };
     const { decidedIdx } = yield* this.#read(Number.MAX_SAFE_INTEGER);
-    if (decidedIdx >= end.idx && (yield* this.#compareTail(stored)) !== 'differs') return;
+    const lackedIdx =
+      decidedIdx < end.idx ? decidedIdx + 1 : yield* this.#findLackedIdx(history.id, stored);
+    if (lackedIdx === undefined) return;
     const divergence = yield* measureDivergence(catalog, end, decidedIdx, (tail) =>
-      this.#isLacking(tail, decidedIdx),
+      this.#isLacking(tail, lackedIdx),
     );
     if (onDivergence === undefined) throw archiveDiffers(catalog.store.location, divergence);
     history.endCause ??= 'differs';
     onDivergence(divergence);
   }
 
-  *#isLacking(tail: Tail, decidedIdx: number): Task<boolean> {
-    return decidedIdx < tail.idx || (yield* this.#compareTail(tail)) === 'differs';
+  /** Returns the index of an archived tail that differs from the cluster's log, if the nodes can show one. */
+  *#findLackedIdx(id: string, stored: Position): Task<number | undefined> {
+    const { catalog, cluster } = this.#context;
+    const cause = yield* this.#compareTail(stored);
+    if (cause !== 'compacted') return cause === 'differs' ? stored.idx : undefined;
+    // At their bound, the nodes keep the entries after the last report that they know (Y2). The log of
+    // an older copy parts from the archive soon after that index.
+    const { keepFromIdx = stored.idx } = (cluster.recall && (yield* cluster.recall())) ?? {};
+    const logs = catalog.contents.logs
+      .filter(({ history, endIdx }) => history === id && endIdx > keepFromIdx)
+      .flatMap((log) => partsOf(log))
+      .filter(({ firstIdx, endIdx }) => firstIdx > keepFromIdx && firstIdx < endIdx);
+    for (const log of logs) {
+      const start = yield* scanLog(catalog, log, () => true);
+      const found = start && (yield* this.#compareTail(start));
+      if (found === 'differs') return log.firstIdx;
+      if (found === 'compacted') break;
+    }
+    return undefined;
+  }
+
+  /** The cluster is known to lack every tail from `lackedIdx` on. */
+  *#isLacking(tail: Tail, lackedIdx: number): Task<boolean> {
+    return tail.idx >= lackedIdx || (yield* this.#compareTail(tail)) === 'differs';
   }
 
   /** Asks the cluster once. Returns true if more should be fetched without a pause. */
