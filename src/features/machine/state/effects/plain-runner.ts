@@ -1,5 +1,7 @@
 /** Runs the commands of a machine without `save` on drafts. Each command gets its own patch. */
 
+import { Serializer } from 'node:v8';
+
 import { isCloneError } from '../../../../core/base/error-texts.ts';
 import { deepCopy } from './data.ts';
 import { joinPatches, NO_CHANGE, type Holder } from './patch.ts';
@@ -54,14 +56,16 @@ export class PlainRunner {
       holder = copy.begin();
     }
     const failure = { isCloneError: false };
-    const reply = withCloningOfDrafts(() =>
-      this.#release.apply(this.#stateOf(holder!), call, (thrown) => {
-        failure.isCloneError = attempt(() => isCloneError(thrown as Error)) === true;
-      }),
+    const onThrow = (thrown: unknown): void => {
+      failure.isCloneError ||= attempt(() => isCloneError(thrown as Error)) === true;
+    };
+    const reply = withCloningOfDrafts(onThrow, () =>
+      this.#release.apply(this.#stateOf(holder!), call, onThrow),
     );
     // What is not data may be in an object that has left the state, which the drafts cannot tell.
-    const patch = reply.kind === 'applied' ? attempt(() => copy.toPatch()) : NO_CHANGE;
-    if (reply.kind === 'applied' && patch !== undefined) this.#commit(copy, patch);
+    const isApplied = reply.kind === 'applied' && !failure.isCloneError;
+    const patch = isApplied ? attempt(() => copy.toPatch()) : NO_CHANGE;
+    if (isApplied && patch !== undefined) this.#commit(copy, patch);
     else copy.undo();
     return patch === undefined || failure.isCloneError ? undefined : { reply, patch };
   }
@@ -93,16 +97,37 @@ export class PlainRunner {
   }
 }
 
-/** `structuredClone` rejects a proxy. It is common in `apply`, and too cheap to need a second run. */
-function withCloningOfDrafts<Result>(run: () => Result): Result {
+/**
+ * `structuredClone` rejects a proxy. It is common in `apply`, and too cheap to need a second run.
+ * `onThrow` sees each error of `structuredClone` and `v8.serialize`, because `apply` may catch it.
+ */
+function withCloningOfDrafts<Result>(
+  onThrow: (thrown: unknown) => void,
+  run: () => Result,
+): Result {
   const { structuredClone } = globalThis;
+  const writeValue = Reflect.get(Serializer.prototype, 'writeValue');
+  const watch = <Value>(action: () => Value): Value => {
+    try {
+      return action();
+    } catch (error) {
+      onThrow(error);
+      throw error;
+    }
+  };
   const clone: typeof structuredClone = (value, options) =>
-    structuredClone(options === undefined ? deepCopy(value, 'thawed') : value, options);
+    watch(() =>
+      structuredClone(options === undefined ? deepCopy(value, 'thawed') : value, options),
+    );
   Reflect.set(globalThis, 'structuredClone', clone);
+  Reflect.set(Serializer.prototype, 'writeValue', function (this: Serializer, value: unknown) {
+    return watch(() => writeValue.call(this, value));
+  });
   try {
     return run();
   } finally {
     Reflect.set(globalThis, 'structuredClone', structuredClone);
+    Reflect.set(Serializer.prototype, 'writeValue', writeValue);
   }
 }
 

@@ -36,6 +36,18 @@ function cloneByHand(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, cloneByHand(item)]));
 }
 
+/** Reports a failure in its result, so that omnikv does not see the error. */
+function takeStock(state: Shop, copy: (row: object) => unknown): string {
+  try {
+    state.rows[0]!.stock -= 1;
+    copy(state.rows[0]!);
+    state.rows[1]!.stock += 1;
+    return 'moved';
+  } catch {
+    return 'failed';
+  }
+}
+
 describe.each([3, LARGE])('with collections of %i entries', (size) => {
   it.each<[string, (state: Shop) => unknown]>([
     ['Map.prototype.get', (state) => Map.prototype.get.call(state.byId, 1).stock++],
@@ -49,6 +61,11 @@ describe.each([3, LARGE])('with collections of %i entries', (size) => {
     ['a clone by hand', (state) => dump(cloneByHand(state))],
     ['structuredClone', (state) => void (state.extra = structuredClone(state.byId))],
     ['v8.serialize', (state) => void (state.extra = deserialize(serialize(state.rows)))],
+    ['v8.serialize in a try block', (state) => takeStock(state, serialize)],
+    [
+      'structuredClone with options in a try block',
+      (state) => takeStock(state, (row) => structuredClone(row, {})),
+    ],
     ['JSON.stringify', (state) => JSON.stringify(state)],
     ['Object.freeze', (state) => Reflect.set(Object.freeze(state.rows[0]!), 'stock', 5)],
     ['a subarray that replaces its Buffer', (state) => (state.bytes = state.bytes.subarray(2))],
