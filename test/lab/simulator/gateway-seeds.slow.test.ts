@@ -4,7 +4,11 @@ import { expect, it } from 'vitest';
 
 import { simulateSeed } from '../../../src/lab/gateway-simulator/simulate-seed.ts';
 import { SentWrites } from '../../../src/lab/gateway-simulator/process/sent-writes.ts';
-import { DISTANT_HOST_MARKS, GATEWAY_MARKS, type Mark } from '../../../src/lab/simulator/base/marks.ts';
+import {
+  DISTANT_HOST_MARKS,
+  GATEWAY_MARKS,
+  type Mark,
+} from '../../../src/lab/simulator/base/marks.ts';
 import { simulate } from '../../../src/lab/simulator/index.ts';
 import { sweep } from '../../support/sweep.ts';
 import { describeSeeds } from './seeds.ts';
