@@ -118,7 +118,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [211, 20n],
   [212, 20n],
   [216, 23n],
-  [218, 2n],
+  [218, 6n],
   [219, 6n],
   [220, 2n],
   [224, 1n],
@@ -151,7 +151,7 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [1504, 1n],
   [1701, 2n],
   [1703, 6n],
-  [1751, 2n],
+  [1751, 9n],
   [1752, 1n],
   [1753, 1n],
   [1754, 2n],
@@ -167,4 +167,5 @@ export const SEEDS: ReadonlyMap<number, bigint> = new Map([
   [1860, 2n],
   [1861, 14n],
   [1863, 2n],
+  [1976, 1n],
 ]);
