@@ -1,17 +1,17 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { ROOT } from '../style/sources.ts';
+import { testDirectory } from '../support/temporary-directory.ts';
 
 const SERVER_TESTS = 'test/core/node/server.e2e.test.ts';
 const LISTED = 'gives its threads a higher priority';
 
 /** Summarises a run of one step, in which one test of the file passed and one has the given status. */
 function summarise(step: string, file: string, fullName: string, status = 'skipped') {
-  const directory = mkdtempSync(join(tmpdir(), 'omnikv-summary-'));
+  const directory = testDirectory();
   const assertionResults = [
     { fullName: 'another test', status: 'passed' },
     { fullName, status },
@@ -19,19 +19,13 @@ function summarise(step: string, file: string, fullName: string, status = 'skipp
   const testResults = [
     { name: join(ROOT, file), status: 'passed', startTime: 0, endTime: 1, assertionResults },
   ];
-  try {
-    writeFileSync(join(directory, `${step}.step`), '0 1');
-    writeFileSync(
-      join(directory, `${step}.json`),
-      JSON.stringify({ numPassedTests: 1, testResults }),
-    );
-    return spawnSync(process.execPath, ['.ci/summary.js', directory], {
-      cwd: ROOT,
-      encoding: 'utf8',
-    });
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  const report = JSON.stringify({ numPassedTests: 1, testResults });
+  writeFileSync(join(directory, `${step}.step`), '0 1');
+  writeFileSync(join(directory, `${step}.json`), report);
+  return spawnSync(process.execPath, ['.ci/summary.js', directory], {
+    cwd: ROOT,
+    encoding: 'utf8',
+  });
 }
 
 describe("CI's summary", () => {

@@ -6,11 +6,9 @@
  */
 
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 
 import { backupSource, nodeSource } from '../../../../src/features/backup/snapshots/index.ts';
 import { memorySource } from '../../../../src/features/backup/snapshots/state-source.ts';
@@ -33,10 +31,9 @@ import { encodeEffects } from '../../../core/store/kv/redis/redis-state.ts';
 import { ROOT } from '../../../style/sources.ts';
 import { CLUSTER_ID } from '../../../support/state-files.ts';
 import { valueOf } from '../../../core/store/wire/frames.ts';
-import { load, logEntries, snapshotOf } from './recorded-state.ts';
+import { load, logEntries, recordedFiles, snapshotOf } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-5');
-const SEGMENT = 'node1/log/0000000000000001-0000000000000000.seg';
 const SNAPSHOT = 'node1/snap/0000000000000021.snap';
 const BACKUP = 'state.backup';
 
@@ -69,16 +66,7 @@ const AT_END = {
   events: 'AK',
 };
 
-let root: string;
-beforeAll(() => {
-  root = mkdtempSync(join(tmpdir(), 'omnikv-level-5-'));
-  cpSync(FIXTURE, root, { recursive: true });
-  for (const name of [SEGMENT, SNAPSHOT, BACKUP]) {
-    writeFileSync(join(root, name), gunzipSync(readFileSync(join(root, `${name}.gz`))));
-    rmSync(join(root, `${name}.gz`));
-  }
-});
-afterAll(() => rmSync(root, { recursive: true }));
+const { root, loggedCommands } = recordedFiles('level-5');
 
 function range(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i);
@@ -262,9 +250,9 @@ it('every entry of the log, and its effects, encode to the recorded bytes', () =
 });
 
 it('the log has the recorded key-space events', () => {
-  const effects = logEntries(join(root, 'node1'))
-    .map((entry) => valueOf(decodeCommand(entry)))
-    .flatMap((command) => (command.kind === 'effects' ? [...readEffects(command.effects)] : []));
+  const effects = loggedCommands('node1').flatMap((command) =>
+    command.kind === 'effects' ? [...readEffects(command.effects)] : [],
+  );
   expect(effects.filter(({ kind }) => kind === 'notify')).toEqual(
     ['a:spliced', 'b:spliced'].flatMap((key) =>
       [0, 1].map((db) => ({ kind: 'notify', db, key, event: 'pfadd' })),

@@ -7,9 +7,8 @@
  */
 
 import { createHash } from 'node:crypto';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { scrypt } from '../../../../src/features/redis/client/scrypt.ts';
@@ -21,7 +20,7 @@ import {
 import { readEffects } from '../../../../src/core/store/kv/redis/effect-codec.ts';
 import type { Edit } from '../../../../src/core/store/kv/redis/model/effect.ts';
 import { itemsOfEntry } from '../../../../src/core/store/kv/redis/stream/entry.ts';
-import { backupSource, nodeSource } from '../../../../src/features/backup/snapshots/index.ts';
+import { backupSource } from '../../../../src/features/backup/snapshots/index.ts';
 import { Input } from '../../../../src/core/files/index.ts';
 import { stageImport, writeExport } from '../../../../src/features/transfer/formats/index.ts';
 import { countSavedKeys } from '../../../../src/features/transfer/import/replaced-file.ts';
@@ -29,11 +28,9 @@ import { parsePlan } from '../../../../src/features/transfer/import/replacement-
 import { encodeEffects } from '../../../core/store/kv/redis/redis-state.ts';
 import { valueOf } from '../../../core/store/wire/frames.ts';
 import { ROOT } from '../../../style/sources.ts';
-import { suiteDirectory } from '../../../support/temporary-directory.ts';
-import { load, logEntries, snapshotOf } from './recorded-state.ts';
+import { load, logEntries, recordedFiles, snapshotOf } from './recorded-state.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-6');
-const SEGMENT = 'node1/log/0000000000000001-0000000000000000.seg';
 const SNAPSHOT = 'node1/snap/000000000000002f.snap';
 const BACKUP = 'state.backup';
 const REPLACED_ALL = 'replaced-all.backup';
@@ -41,27 +38,11 @@ const REPLACED_PREFIX = 'replaced-prefix.backup';
 const STATE_FILES = [SNAPSHOT, BACKUP, REPLACED_ALL, REPLACED_PREFIX];
 const DEADLINE_MS = Date.parse('2100-01-01T00:00:00Z');
 
-const root = suiteDirectory();
-beforeAll(() => {
-  cpSync(FIXTURE, root, { recursive: true });
-  for (const name of [SEGMENT, ...STATE_FILES]) {
-    writeFileSync(join(root, name), gunzipSync(readFileSync(join(root, `${name}.gz`))));
-    rmSync(join(root, `${name}.gz`));
-  }
-});
-
-async function stateOf(name: string): Promise<KvStateMachine> {
-  const open = name === 'node1' ? nodeSource : backupSource;
-  return load(await open(join(root, name)));
-}
+const { root, stateOf, loggedCommands } = recordedFiles('level-6');
 
 function editsIn(state: KvStateMachine, db: number, key: string): Edit[] {
   const value = state.store.redis.database(db).get(key)?.value;
   return typeof value === 'object' && 'rebuild' in value ? [...value.rebuild()] : [];
-}
-
-function loggedCommands() {
-  return logEntries(join(root, 'node1')).map((entry) => valueOf(decodeCommand(entry)));
 }
 
 function codeOf(library: string): string {
@@ -197,7 +178,7 @@ it.each([
 it('the log before the snapshot leads to its digest and replay work (D44)', async () => {
   const recorded = await stateOf(SNAPSHOT);
   const state = new KvStateMachine();
-  for (const command of loggedCommands().slice(0, recorded.appliedIdx))
+  for (const command of loggedCommands('node1').slice(0, recorded.appliedIdx))
     state.apply(state.appliedIdx, command);
   expect([state.digest(), state.replayWork]).toEqual([recorded.digest(), recorded.replayWork]);
   expect(recorded.replayWork).toBeGreaterThan(0);

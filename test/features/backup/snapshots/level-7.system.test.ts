@@ -6,10 +6,9 @@
  * rotation finished.
  */
 
-import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { replicate } from '../../../../src/index.ts';
 import { AuthorityDirectory } from '../../../../src/features/hosts/certificates/authority-directory.ts';
@@ -28,11 +27,7 @@ import {
   readSuccessorsFile,
 } from '../../../../src/features/hosts/cluster/successors-file.ts';
 import { nodeFileSystem as fileSystem } from '../../../../src/core/base/platform/node/node-file-system.ts';
-import type { KvStateMachine } from '../../../../src/core/store/kv/kv-state-machine.ts';
-import {
-  decodeCommand,
-  encodeCommand,
-} from '../../../../src/core/store/kv/operations/command-codec.ts';
+import { encodeCommand } from '../../../../src/core/store/kv/operations/command-codec.ts';
 import { predecessorsOf } from '../../../../src/core/store/kv/predecessors.ts';
 import { readEffects } from '../../../../src/core/store/kv/redis/effect-codec.ts';
 import { flusherOf } from '../../../../src/core/store/kv/redis/flush-note.ts';
@@ -41,14 +36,10 @@ import {
   ZoneWatch,
   type ZoneWatchOptions,
 } from '../../../../src/features/monitor/node/zone-watch.ts';
-import { backupSource, nodeSource } from '../../../../src/features/backup/snapshots/index.ts';
-import { suiteDirectory } from '../../../support/temporary-directory.ts';
+import { backupSource } from '../../../../src/features/backup/snapshots/index.ts';
 import { notes } from '../../machine/state/machines.ts';
-import { valueOf } from '../../../core/store/wire/frames.ts';
-import { ROOT } from '../../../style/sources.ts';
-import { load, logEntries, snapshotOf } from './recorded-state.ts';
+import { load, logEntries, recordedFiles, snapshotOf } from './recorded-state.ts';
 
-const SEGMENT = 'log/0000000000000001-0000000000000000.seg';
 const DATA_DIRECTORIES = ['node1', 'machine/data'];
 const RESTORED = 'restored.snap';
 const BACKUP = 'switched.backup';
@@ -66,24 +57,7 @@ const NEW = {
 const SHOP = { serial: FIRST_IDX + 10, name: 'shop', role: 'writer', prefixes: ['shop/', 'cart/'] };
 const SWITCHED = { idx: FIRST_IDX + 24, name: 'switched', current: OLD, next: NEW };
 
-const root = suiteDirectory();
-beforeAll(() => {
-  cpSync(join(ROOT, 'test/fixtures/level-7'), root, { recursive: true });
-  for (const directory of DATA_DIRECTORIES) {
-    const path = join(root, directory, SEGMENT);
-    writeFileSync(path, gunzipSync(readFileSync(`${path}.gz`)));
-    rmSync(`${path}.gz`);
-  }
-});
-
-async function stateOf(name: string): Promise<KvStateMachine> {
-  const open = name === 'node1' ? nodeSource : backupSource;
-  return load(await open(join(root, name)));
-}
-
-function loggedCommands(directory: string) {
-  return logEntries(join(root, directory)).map((entry) => valueOf(decodeCommand(entry)));
-}
+const { root, stateOf, loggedCommands } = recordedFiles('level-7');
 
 it.each([
   [RESTORED, 0, 'b2e5fee9c437f8f0'],
@@ -204,11 +178,6 @@ describe('the directory of replicate', () => {
 
   it('opens from a snapshot, and replays only the log after it', async () => {
     const dir = join(root, 'machine-snapshot');
-    for (const name of readdirSync(join(dir, 'data/log'))) {
-      const path = join(dir, 'data/log', name);
-      writeFileSync(path.slice(0, -'.gz'.length), gunzipSync(readFileSync(path)));
-      rmSync(path);
-    }
     chmodSync(join(dir, 'data'), 0o700);
     const marking: typeof notes = {
       ...notes,

@@ -1,9 +1,8 @@
 /** Only a restore that is meant to replace a cluster records it, so a trial stops no node (D47). */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 
 import {
   createAuthority,
@@ -21,8 +20,9 @@ import type { RestoreOptions } from '../../../../src/features/backup/snapshots/r
 import { checkDroppedRotation } from './kept-clients.ts';
 import { CLUSTER_ID, countingEntries, writeBackup } from '../../../support/state-files.ts';
 import { CLUSTER_FEATURES } from '../../../../src/features/cluster.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'omnikv-replaced-'));
+const root = suiteDirectory();
 const NOW_MS = Date.UTC(2030, 0, 1);
 let authority: Authority;
 let directoryCount = 0;
@@ -31,7 +31,6 @@ beforeAll(async () => {
   writeBackup(join(root, 'backup'), countingEntries(6));
   authority = await createAuthority(CLUSTER_ID);
 });
-afterAll(() => rmSync(root, { recursive: true }));
 
 /** Restores the backup, or the data of `from`, and reads what the new node has stored. */
 async function restore(changes: Partial<RestoreOptions>, from?: { readonly directory: string }) {

@@ -1,12 +1,13 @@
 /** The directory and the backup of a machine at feature level 10 keep opening, without its code. */
 
-import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 
 import { testNodes } from '../embedded/nodes.ts';
 import { ROOT } from '../../../style/sources.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
 
 const FIXTURE = join(ROOT, 'test/fixtures/level-10');
 
@@ -43,13 +44,8 @@ it.each(['directory', 'backup'])('the %s has every kind of value and edit', asyn
   const { start, path } = testNodes();
   const dir = path('fixture/1');
   if (source === 'directory') {
-    cpSync(join(FIXTURE, 'machine'), dir, { recursive: true });
+    unpackFixture('level-10/machine', dir);
     chmodSync(join(dir, 'data'), 0o700);
-    for (const name of readdirSync(join(dir, 'data/log'))) {
-      const file = join(dir, 'data/log', name);
-      writeFileSync(file.slice(0, -'.gz'.length), gunzipSync(readFileSync(file)));
-      rmSync(file);
-    }
   } else writeFileSync(path('backup'), gunzipSync(readFileSync(join(FIXTURE, 'backup.gz'))));
   const restoreFrom = source === 'backup' ? path('backup') : undefined;
   const node = await start('fixture', 1, { ids: [1], machine, restoreFrom });

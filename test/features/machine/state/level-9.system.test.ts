@@ -1,8 +1,7 @@
 /** The directory of a machine at feature level 9 keeps opening, and its checksums keep their meaning. */
 
-import { chmodSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 
 import { replicate } from '../../../../src/index.ts';
@@ -10,18 +9,13 @@ import { silentLogger } from '../../../../src/core/base/platform/node/file-logge
 import type { AnyMachine } from '../../../../src/features/machine/state/machine.ts';
 import { testDirectory } from '../../../support/temporary-directory.ts';
 import { bankWith } from '../replica/verification-scenarios.ts';
-import { ROOT } from '../../../style/sources.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
 
 it('stops other code at a recorded state, opens with its own, and gives a new field its value', async () => {
   const root = testDirectory();
   const dir = join(root, 'machine');
-  cpSync(join(ROOT, 'test/fixtures/level-9/machine'), dir, { recursive: true });
+  unpackFixture('level-9/machine', dir);
   chmodSync(join(dir, 'data'), 0o700);
-  for (const name of readdirSync(join(dir, 'data/log'))) {
-    const path = join(dir, 'data/log', name);
-    writeFileSync(path.slice(0, -'.gz'.length), gunzipSync(readFileSync(path)));
-    rmSync(path);
-  }
   const stateWith = async (machine: AnyMachine): Promise<object> => {
     const peers = { 1: join(root, '1.sock') };
     const options = { dir, node: 1, peers, deadlineMs: 60_000, logger: silentLogger };

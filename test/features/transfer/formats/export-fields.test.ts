@@ -1,19 +1,18 @@
 /** An export keeps its deadlines, and shows whether it is whole. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { recordsOfLine } from '../../../../src/features/transfer/cli/import-lines.ts';
 import { Input } from '../../../../src/core/files/index.ts';
 import { stageImport, writeExport } from '../../../../src/features/transfer/formats/index.ts';
 import type { StageOptions } from '../../../../src/features/transfer/formats/stage-import.ts';
 import type { KeyPiece } from '../../../../src/features/redis/key-readers/index.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
 const NOW_MS = 1_800_000_000_000;
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-exports-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 const ending = (ttlMs: number) => ({ ttlMs, expiresAtMs: NOW_MS + ttlMs });
 const value = { kind: 'text', value: 'ada' } as const;

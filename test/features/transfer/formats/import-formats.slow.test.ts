@@ -1,11 +1,10 @@
 /** Files as people really save them give the same keys as clean ones, or an error that names the cause. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { isOperation, recordsOfLine } from '../../../../src/features/transfer/cli/import-lines.ts';
 import { Input } from '../../../../src/core/files/index.ts';
 import {
@@ -17,9 +16,9 @@ import {
 } from '../../../../src/features/transfer/formats/index.ts';
 import type { StageOptions } from '../../../../src/features/transfer/formats/stage-import.ts';
 import { sweep } from '../../../support/sweep.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'omnikv-formats-'));
-afterAll(() => rmSync(root, { recursive: true }));
+const root = suiteDirectory();
 
 async function read(content: string | Buffer, options: Partial<StageOptions> = {}, name = 'input') {
   writeFileSync(join(root, name), content);

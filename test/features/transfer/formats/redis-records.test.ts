@@ -1,15 +1,14 @@
 /** The Redis records of a file are validated before anything is written. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { Input } from '../../../../src/core/files/index.ts';
 import { stageImport, writeExport } from '../../../../src/features/transfer/formats/index.ts';
+import { suiteDirectory } from '../../../support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'omnikv-records-'));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 async function stage(text: string, prefix?: string) {
   const path = join(directory, 'input');

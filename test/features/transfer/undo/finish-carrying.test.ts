@@ -1,7 +1,6 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { Interruption } from '../../../../src/cli/terminal/interruption.ts';
 import { Output } from '../../../../src/cli/terminal/output.ts';
@@ -16,6 +15,7 @@ import { listState } from '../../../../src/features/transfer/undo/plan-carrying.
 import { LocalRedis } from '../../redis/engine/local-redis.ts';
 import { addBullMq, sidekiqJob, stateOf } from './job-states.ts';
 import { clientOf } from './local-cluster.ts';
+import { testDirectory } from '../../../support/temporary-directory.ts';
 
 const FLUSH = { history: 1, index: 1, timeMs: 0, databases: [0] };
 const UNDO = { id: 'undo', before: FLUSH, databases: [0], exchange: { ...FLUSH, index: 9 } };
@@ -29,8 +29,7 @@ const HEAD = {
 
 /** The past has the states before the flush and the exchange, but the log between them is damaged. */
 function undone(restored: string[][], newer: string[][]) {
-  const save = mkdtempSync(join(tmpdir(), 'omnikv-jobs-'));
-  onTestFinished(() => rmSync(save, { recursive: true }));
+  const save = testDirectory();
   const redis = new LocalRedis();
   for (const command of restored) redis.run(...command);
   const selection = { databases: [0], prefix: '', isNativeOnly: false };
