@@ -15,16 +15,14 @@ import {
 const COUNTS = 'omnikv.subscribers';
 const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');
 
-let cluster: SimulatedCluster;
+const cluster = new SimulatedCluster('arrival-order');
 let gateway: SimulatedGateway;
 let subscriber: TestConnection;
 let other: TestConnection;
 /** A client of another gateway. */
-let remote: TestConnection;
+const remote = cluster.startGateway().connect();
 
 beforeAll(async () => {
-  cluster = new SimulatedCluster('arrival-order');
-  remote = cluster.startGateway().connect();
   await remote.run('CONFIG SET notify-keyspace-events K$');
 });
 

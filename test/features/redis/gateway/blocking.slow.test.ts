@@ -1,6 +1,6 @@
 /** Blocked clients are served in order, promptly, and never lose an element (G17). */
 
-import { beforeAll, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { REDIS_UNANSWERED_BUDGET_BYTES } from '../../../../src/core/base/limits.ts';
@@ -12,16 +12,11 @@ import {
   type TestConnection,
 } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
+const cluster = new SimulatedCluster('blocking');
 let gateway: SimulatedGateway;
 let redis: TestConnection;
 /** A client of another gateway, whose writes arrive only through the log. */
-let remote: TestConnection;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('blocking');
-  remote = cluster.startGateway().connect();
-});
+const remote = cluster.startGateway().connect();
 
 beforeEach(async () => {
   gateway = cluster.startGateway();

@@ -1,6 +1,6 @@
 /** What the comparison with Redis cannot show: batching, order, time, limits and refusals. */
 
-import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { MAX_REDIS_VALUE_BYTES } from '../../../../src/core/store/kv/model/format-constants.ts';
@@ -10,13 +10,9 @@ import {
   type TestConnection,
 } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
+const cluster = new SimulatedCluster('commands', { segmentBytes: 4 << 20 });
 let gateway: SimulatedGateway;
 let redis: TestConnection;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('commands', { segmentBytes: 4 << 20 });
-});
 
 beforeEach(async () => {
   gateway = cluster.startGateway();

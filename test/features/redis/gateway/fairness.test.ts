@@ -8,16 +8,14 @@ import { BatchReader } from '../../../../src/features/redis/engine/batch/batch.t
 import { DEFAULT_MEMORY_LIMITS } from '../../../../src/features/redis/gateway/model/memory-limits.ts';
 import { GatewayHarness } from './gateway-harness.ts';
 import { encodeArguments } from './resp-streams.ts';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
+const cluster = new SimulatedCluster('fairness');
+const gateway = cluster.startGateway();
 let greedy: string;
 let modest: string;
 
 beforeAll(async () => {
-  cluster = new SimulatedCluster('fairness');
-  gateway = cluster.startGateway();
   [greedy, modest] = [await gateway.addUser('greedy'), await gateway.addUser('modest')];
 });
 

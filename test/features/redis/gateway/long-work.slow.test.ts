@@ -5,21 +5,11 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import type { Request } from '../../../../src/core/client/index.ts';
 import { MAX_SCAN_LIMIT } from '../../../../src/core/base/limits.ts';
 import type { ClientRequestBody } from '../../../../src/core/store/wire/client-messages.ts';
-import {
-  SimulatedCluster,
-  type SimulatedGateway,
-  type TestConnection,
-} from './simulated-gateway.ts';
+import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
-let redis: TestConnection;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('long work');
-  gateway = cluster.startGateway();
-  redis = gateway.connect();
-});
+const cluster = new SimulatedCluster('long work');
+const gateway = cluster.startGateway();
+const redis = gateway.connect();
 
 const isLongRead = (request: Request | ClientRequestBody) =>
   request.kind === 'redisRead' && request.isShort !== true;

@@ -1,20 +1,15 @@
 /** Workers wait for a quorum, other clients get an error, and subscribers count again afterwards. */
 
-import { beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { REDIS_SUBSCRIBERS_TTL_MS } from '../../../../src/core/base/limits.ts';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const noQuorum = () => new OmnikvError('OMNIKV_NO_QUORUM', 'no quorum');
 
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('outages');
-  gateway = cluster.startGateway();
-});
+const cluster = new SimulatedCluster('outages');
+const gateway = cluster.startGateway();
 
 describe('without a quorum', () => {
   test.each<[string, string[], unknown]>([

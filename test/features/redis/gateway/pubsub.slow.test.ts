@@ -1,6 +1,6 @@
 /** Subscribers get every message that counted them, or are disconnected (G18). */
 
-import { beforeAll, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import {
@@ -14,16 +14,11 @@ import {
   type TestConnection,
 } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
+const cluster = new SimulatedCluster('pubsub');
 let gateway: SimulatedGateway;
 let subscriber: TestConnection;
 /** A client of another gateway. */
-let publisher: TestConnection;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('pubsub');
-  publisher = cluster.startGateway().connect();
-});
+const publisher = cluster.startGateway().connect();
 
 beforeEach(() => {
   gateway = cluster.startGateway();

@@ -1,22 +1,12 @@
 /** SELECT does not end a run, and each command still uses the database that was selected before it (G3). */
 
-import { beforeAll, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
-import {
-  SimulatedCluster,
-  type SimulatedGateway,
-  type TestConnection,
-} from './simulated-gateway.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
-let client: TestConnection;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('select');
-  gateway = cluster.startGateway();
-  client = gateway.connect();
-});
+const cluster = new SimulatedCluster('select');
+const gateway = cluster.startGateway();
+const client = gateway.connect();
 
 beforeEach(async () => {
   await client.run('SELECT 0', 'FLUSHALL');

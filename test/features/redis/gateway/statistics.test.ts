@@ -23,22 +23,15 @@ import { DiscardLog } from '../../../../src/features/redis/replica/discard-log.t
 import { LocalRedis, unitOf } from '../engine/local-redis.ts';
 import { TestSocket } from './gateway-harness.ts';
 import { encodeArguments } from './resp-streams.ts';
-import {
-  SimulatedCluster,
-  type SimulatedGateway,
-  type TestConnection,
-} from './simulated-gateway.ts';
+import { SimulatedCluster, type TestConnection } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
-let redis: TestConnection;
+const cluster = new SimulatedCluster('statistics');
+const gateway = cluster.startGateway();
+const redis = gateway.connect();
 let shop: string;
 let bank: string;
 
 beforeAll(async () => {
-  cluster = new SimulatedCluster('statistics');
-  gateway = cluster.startGateway();
-  redis = gateway.connect();
   shop = await gateway.addUser('shop', { prefix: 'shop:' });
   bank = await gateway.addUser('bank');
 });

@@ -1,6 +1,6 @@
 /** A client that caches is told of every change of what it has read (G35). */
 
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { OmnikvError } from '../../../../src/core/base/errors.ts';
 import { REDIS_TRACKING_LEASE_MS } from '../../../../src/core/base/limits.ts';
@@ -13,15 +13,10 @@ import {
 
 const ALL = null;
 
-let cluster: SimulatedCluster;
+const cluster = new SimulatedCluster('tracking');
 let gateway: SimulatedGateway;
 /** A client of another gateway. */
-let writer: TestConnection;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('tracking');
-  writer = cluster.startGateway().connect();
-});
+const writer = cluster.startGateway().connect();
 
 beforeEach(async () => {
   await writer.run('FLUSHALL', 'SELECT 0');

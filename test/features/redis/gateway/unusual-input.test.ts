@@ -1,18 +1,13 @@
 /** Input that has tripped an assertion in Redis. The simulated cluster fails a test for any (G77). */
 
-import { beforeAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { sealPayload } from '../../../../src/features/redis/rdb/payload.ts';
-import { SimulatedCluster, type SimulatedGateway } from './simulated-gateway.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
 const FREE = { charge: () => undefined, allocate: () => undefined };
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
-
-beforeAll(() => {
-  cluster = new SimulatedCluster('unusual input');
-  gateway = cluster.startGateway();
-});
+const cluster = new SimulatedCluster('unusual input');
+const gateway = cluster.startGateway();
 
 /** Returns the connection and its id. */
 async function connect() {

@@ -2,24 +2,17 @@
 
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 
-import {
-  SimulatedCluster,
-  type SimulatedGateway,
-  type TestConnection,
-} from './simulated-gateway.ts';
+import { SimulatedCluster } from './simulated-gateway.ts';
 
-let cluster: SimulatedCluster;
-let gateway: SimulatedGateway;
-let client: TestConnection;
-let other: TestConnection;
+const cluster = new SimulatedCluster('watch');
+const gateway = cluster.startGateway();
+const client = gateway.connect();
+const other = gateway.connect();
 
 const ABORTED = '*-1';
 const INCREMENT = ['MULTI', 'INCR k', 'EXEC'];
 
 beforeAll(async () => {
-  cluster = new SimulatedCluster('watch');
-  gateway = cluster.startGateway();
-  [client, other] = [gateway.connect(), gateway.connect()];
   // The first transaction makes the gateway learn its own rights.
   await client.run(['SET', 'large', 'x'.repeat(40_000)], 'WATCH k', ...INCREMENT);
 });
