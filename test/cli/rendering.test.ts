@@ -28,67 +28,13 @@ import { labStatus, type Lab } from '../support/lab-status.ts';
 import { memoryOutput } from '../support/memory-output.ts';
 import { suiteDirectory } from '../support/temporary-directory.ts';
 
-function node(pid: number, change: Partial<NodeView> = {}): NodeView {
-  return {
-    pid,
-    standing: 'member',
-    state: 'running',
-    osPid: 1_000 + pid,
-    startedAt: '2026-01-01T00:00:00.000Z',
-    version: '0.1.0',
-    status: {
-      pid,
-      osPid: 1_000 + pid,
-      state: 'running',
-      role: pid === 1 ? 'leader' : 'follower',
-      phase: 'accept',
-      leader: 1,
-      isServing: pid === 1,
-      ballot: 'c1.n2.p0@1',
-      promise: 'c1.n2.p0@1',
-      acceptedRound: 'c1.n2.p0@1',
-      decidedIdx: pid === 1 ? 12 : 10,
-      acceptedIdx: 12,
-      compactedIdx: 0,
-      appliedIdx: 12,
-      uptimeMs: 61_000,
-      version: '0.1.0',
-      links: { 1: { state: 'connected' }, 2: { state: 'connected' }, 3: { state: 'down' } },
-      configDigest: 'x',
-      highestLevel: 8,
-      leaderPriority: 0,
-      isLoading: false,
-      snapshotIdx: 0,
-      memoryBytes: 50e6,
-      assertionFailureCount: 0,
-      clientTraffic: [],
-      conditions: [],
-      warnings: [],
-      symptoms: [],
-      recovered: null,
-      isDiskFull: false,
-    },
-    problem: undefined,
-    isConfigChanged: false,
-    hasData: true,
-    isDataOpenToAll: false,
-    ...change,
-  };
-}
+const HEALTHY: Lab = { nodes: 3, leader: 1 };
 
-const down = node(3, { state: 'down', osPid: undefined, status: undefined });
-
-function clusterStatus(change: Partial<ClusterStatus> = {}): ClusterStatus {
-  const nodes = [node(1), node(2), node(3)];
-  const quorum = { readQuorumSize: 2, writeQuorumSize: 2 };
-  const healthy = {
-    clusterId: 'c',
-    atEpochMs: 0,
-    health: 'healthy',
-    leader: 1,
-    runningCount: 3,
-  } as const;
-  return { ...healthy, configuration: undefined, quorum, faults: [], nodes, ...change };
+/** The status of a healthy cluster, with a change to one node. */
+function withNode(pid: number, change: Partial<NodeView>): ClusterStatus {
+  const status = labStatus(HEALTHY);
+  const nodes = status.nodes.map((node) => (node.pid === pid ? { ...node, ...change } : node));
+  return { ...status, nodes };
 }
 
 function errorOf(status: ClusterStatus) {
@@ -103,46 +49,35 @@ function notesOf(status: ClusterStatus): string[] {
 
 describe('status', () => {
   it('says under --detail which process each node is, and how long it has run', () => {
-    expect(detailTable(clusterStatus({ nodes: [node(1), down] }))).toEqual([
+    const says = { 1: { disk: undefined } };
+    expect(detailTable(labStatus({ nodes: 2, leader: 1, n: 2, down: [2], says }))).toEqual([
       'NODE  PROCESS  UPTIME  RELEASE  BALLOT      DISK',
       '1     1001     61 s    0.1.0    c1.n2.p0@1  -',
-      '3     -        -       0.1.0    -           -',
+      '2     -        -       0.1.0    -           -',
     ]);
   });
 
   it('has every field in JSON, also for a node that is down', () => {
-    const { nodes } = statusToJson(clusterStatus({ nodes: [node(1), down] }));
-    const [first, second] = nodes as Record<string, unknown>[];
-    expect(Object.keys(first ?? {})).toEqual(Object.keys(second ?? {}));
-    expect(second).toMatchObject({ pid: 3, osPid: null, state: 'down', role: null, links: {} });
+    const { nodes } = statusToJson(labStatus({ ...HEALTHY, down: [3] }));
+    const [first, , third] = nodes as Record<string, unknown>[];
+    expect(Object.keys(first ?? {})).toEqual(Object.keys(third ?? {}));
+    expect(third).toMatchObject({ pid: 3, osPid: null, state: 'down', role: null, links: {} });
   });
 
   it('suggests the command for a lost disk if there is nothing to recover (P10)', () => {
-    const lost = node(3, { state: 'down', osPid: undefined, status: undefined, hasData: false });
-    const status = clusterStatus({
-      health: 'degraded',
-      runningCount: 2,
-      nodes: [node(1), node(2), lost],
-    });
+    const status = labStatus({ ...HEALTHY, down: [3], withoutData: [3] });
     expect(errorOf(status)?.suggestions).toEqual(['omnikv member replace 3']);
-    const other = { ...lost, pid: 2 };
-    const rescue = ['omnikv rescue'];
-    const lostMost = { ...status, health: 'noQuorum', nodes: [node(1), other, lost] } as const;
-    expect(errorOf(lostMost)?.suggestions.slice(1)).toEqual(rescue);
+    const lostMost = labStatus({ nodes: 3, down: [2, 3], withoutData: [2, 3] });
+    expect(errorOf(lostMost)?.suggestions.slice(1)).toEqual(['omnikv rescue']);
     expect(notesOf(status)).toEqual(['node 3: data/node3 is gone']);
   });
 
   it('exits with 0 if healthy, 3 if degraded and 69 without a quorum, and suggests a command', () => {
-    expect(errorOf(clusterStatus())).toBeUndefined();
-    const nodes = [node(1), node(2), down];
-    const degraded = errorOf(clusterStatus({ health: 'degraded', runningCount: 2, nodes }));
+    expect(errorOf(labStatus(HEALTHY))).toBeUndefined();
+    const degraded = errorOf(labStatus({ ...HEALTHY, down: [3] }));
     expect(degraded).toMatchObject({ exit: 3, suggestions: ['omnikv recover 3'] });
-    const allDown = [1, 2, 3].map((pid) => ({ ...down, pid }));
-    const stopped = clusterStatus({ health: 'noQuorum', runningCount: 0, nodes: allDown });
-    expect(errorOf(stopped)).toMatchObject({
-      exit: 69,
-      suggestions: ['omnikv start'],
-    });
+    const stopped = errorOf(labStatus({ nodes: 3, down: [1, 2, 3] }));
+    expect(stopped).toMatchObject({ exit: 69, suggestions: ['omnikv start'] });
   });
 
   it('suggests a remedy that fits the diagnosis when there is no leader', () => {
@@ -160,10 +95,8 @@ describe('status', () => {
   });
 
   it('suggests the restart that applies a changed configuration', () => {
-    const nodes = [node(1), node(2, { isConfigChanged: true })];
-    expect(notesOf(clusterStatus({ nodes })).join()).toContain('omnikv restart 2');
-    const open = [node(1, { isDataOpenToAll: true }), node(2)];
-    expect(notesOf(clusterStatus({ nodes: open }))).toEqual([
+    expect(notesOf(withNode(2, { isConfigChanged: true })).join()).toContain('omnikv restart 2');
+    expect(notesOf(withNode(1, { isDataOpenToAll: true }))).toEqual([
       expect.stringMatching(/^node 1: the disk keeps no permissions/),
     ]);
   });

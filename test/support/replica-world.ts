@@ -382,3 +382,11 @@ export function put(key: string, value: bigint): Operation {
 export function increment(key: string): Operation {
   return { kind: 'increment', key, by: 1n };
 }
+
+/** Three nodes that have elected a leader, with no message or flush in progress. */
+export function settledWorld(): { world: ReplicaWorld; leader: ReplicaNode } {
+  const world = new ReplicaWorld(3);
+  const leader = world.elect();
+  world.settle();
+  return { world, leader };
+}

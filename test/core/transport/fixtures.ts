@@ -27,6 +27,7 @@ import { encodePeerMessage } from '../../../src/core/log/wire/peer-codec.ts';
 import { unixEndpoint, type Endpoint } from '../../../src/core/base/endpoint.ts';
 import type { Credentials } from '../../../src/core/transport/credentials.ts';
 import type { AccessGate } from '../../../src/core/transport/access-gate.ts';
+import { until } from '../../support/until.ts';
 
 export const CLUSTER = new Uint8Array(16).fill(7);
 export const OTHER_CLUSTER = new Uint8Array(16).fill(8);
@@ -154,6 +155,14 @@ export class World {
     await node.server.listen();
     node.links.start();
     return node;
+  }
+
+  /** Starts the nodes 1 and 2, and waits until they are linked. */
+  async pair(): Promise<readonly [TestNode, TestNode]> {
+    const a = await this.started(1, [2]);
+    const b = await this.started(2, [1]);
+    await until(() => a.links.isUp(2) && b.links.isUp(1), 'both links are up');
+    return [a, b];
   }
 
   /** A raw connection that sends the given bytes, and records what it receives. */

@@ -21,13 +21,6 @@ const cut = (from: number, to: number, remainingMs?: number): ActiveFault => {
 };
 const BOTH = [cut(1, 2), cut(2, 1)];
 
-async function pair(): Promise<readonly [TestNode, TestNode]> {
-  const a = await world.started(1, [2]);
-  const b = await world.started(2, [1]);
-  await until(() => a.links.isUp(2) && b.links.isUp(1), 'both links are up');
-  return [a, b];
-}
-
 /** Waits for a marker frame, which arrives after any frame that should have been dropped. */
 async function settle(from: TestNode, to: TestNode): Promise<void> {
   const count = to.frames.length;
@@ -37,7 +30,7 @@ async function settle(from: TestNode, to: TestNode): Promise<void> {
 
 describe('a silent cut (N11)', () => {
   it('drops only one direction, and notifies neither node', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     a.links.setFaults([cut(1, 2)]);
     expect(a.links.send(2, peerFrame(1, 2, 1))).toBe(true);
     await settle(b, a);
@@ -49,7 +42,7 @@ describe('a silent cut (N11)', () => {
   });
 
   it('ends by itself after its time', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     a.links.setFaults([cut(1, 2, 50)]);
     expect(a.links.faultTo(2)).toEqual(CUT);
     await until(() => a.links.faultTo(2) === undefined, 'the fault is over');
@@ -58,13 +51,13 @@ describe('a silent cut (N11)', () => {
   });
 
   it('has no effect if it expired before it was loaded', async () => {
-    const [a] = await pair();
+    const [a] = await world.pair();
     a.links.setFaults([cut(1, 2, -5), cut(2, 1, 0)]);
     expect(a.links.faultTo(2)).toBeUndefined();
   });
 
   it('hides the death of the peer until the cut ends', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     a.links.setFaults(BOTH);
     await b.server.close();
     await until(() => a.links.versionOf(2) === undefined, 'the connection is gone');
@@ -88,7 +81,7 @@ describe('a silent cut (N11)', () => {
   });
 
   it('between other nodes does not affect this link', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     a.links.setFaults([cut(2, 3), cut(3, 2)]);
     await settle(a, b);
     await settle(b, a);
@@ -97,7 +90,7 @@ describe('a silent cut (N11)', () => {
 
 describe('other faults', () => {
   it('a delayed frame arrives later, and frames sent before a heal arrive in order', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     a.links.setFaults([
       { from: 1, to: 2, fault: { ...NO_FAULT, delayMs: 60_000 }, remainingMs: undefined },
     ]);
@@ -108,7 +101,7 @@ describe('other faults', () => {
   });
 
   it('reloading an unchanged fault keeps its buffered frames', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     const slow = { from: 1, to: 2, fault: { ...NO_FAULT, delayMs: 30 }, remainingMs: undefined };
     a.links.setFaults([slow]);
     a.links.send(2, peerFrame(1, 2, 1));
@@ -117,7 +110,7 @@ describe('other faults', () => {
   });
 
   it('a reset closes both connections and reports it, even on a cut link', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     for (const node of [a, b]) node.links.setFaults(BOTH);
     a.links.reset(2);
     b.links.reset(1);

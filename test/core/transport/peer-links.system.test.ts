@@ -25,13 +25,6 @@ beforeEach(() => {
 });
 afterEach(() => world.close());
 
-async function pair(): Promise<readonly [TestNode, TestNode]> {
-  const a = await world.started(1, [2]);
-  const b = await world.started(2, [1]);
-  await until(() => a.links.isUp(2) && b.links.isUp(1), 'both links are up');
-  return [a, b];
-}
-
 const indexOf = (frame: { readonly body: Uint8Array }): number => {
   const { body } = valueOf(decodePeerMessage(frame.body));
   return body.kind === 'decidedRequest' ? body.fromIdx : -1;
@@ -43,7 +36,7 @@ const lossesOf = ({ log }: TestNode): readonly unknown[] =>
 
 describe('a link', () => {
   it('N9: carries frames in order, across many turns and including large ones', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     for (let i = 0; i < 2_000; i++) {
       expect(
         a.links.send(2, i === 1_000 ? largePeerFrame(1, 2, 3 << 20) : peerFrame(1, 2, i)),
@@ -147,7 +140,7 @@ describe('an untrusted peer', () => {
   });
 
   it('N5: a body that the owner cannot decode ends the connection', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     a.links.rejectFrame(2, 'not a message');
     await until(() => b.events.includes('down 1'), 'the peer notices');
     await until(() => a.links.isUp(2) && b.links.isUp(1), 'both links are up again');
@@ -257,7 +250,7 @@ describe('peers that hang', () => {
   });
 
   it('a dead peer is reported as down because its connection closed, not because it is silent', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await world.pair();
     b.links.close();
     await until(() => a.events.at(-1) === 'down 2', 'the loss is told');
     expect(a.log.at(-1)).toMatchObject({ event: 'peer-down', fields: { reason: 'disconnected' } });

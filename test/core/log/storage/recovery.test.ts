@@ -3,10 +3,9 @@
  * everything else, and leaves a rejected directory unchanged.
  */
 
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { verifyLog } from '../../../../src/core/log/storage/index.ts';
-import { recordSeed } from '../../../../src/core/log/storage/format/identity.ts';
 import {
   readU32,
   writeU16,
@@ -26,33 +25,11 @@ import {
 } from '../../../../src/core/log/storage/format/segment-header.ts';
 import { crc32 } from '../../../../src/core/base/codec/checksum.ts';
 import { entry, StorageBench, texts } from '../../../support/storage-bench.ts';
-
-const FIRST = `/data/log/${segmentFileName(1, 0)}`;
-
-let bench: StorageBench;
-let seed: number;
-
-beforeEach(() => {
-  bench = new StorageBench();
-});
-
-/**
- * Writes `count` entries with one flush each, crashes without closing, and returns a copy of the
- * disk.
- */
-async function crashedLog(count: number, sizeBytes = 60): Promise<StorageBench> {
-  const log = await bench.create();
-  seed = recordSeed(log.identity);
-  for (let i = 0; i < count; i++) {
-    log.submit([{ kind: 'appendOnPrefix', fromIdx: i, entries: [entry(i, sizeBytes)] }]);
-    await log.flush();
-  }
-  return StorageBench.after(bench.fileSystem.copy());
-}
+import { crashedLog, FIRST, records, SEED, type FoundRecord } from './crashed-log.ts';
 
 async function closedLog(count: number): Promise<StorageBench> {
+  const bench = new StorageBench();
   const log = await bench.create();
-  seed = recordSeed(log.identity);
   for (let i = 0; i < count; i++) {
     log.submit([{ kind: 'appendOnPrefix', fromIdx: i, entries: [entry(i, 60)] }]);
   }
@@ -93,23 +70,6 @@ describe('a disk without space for another segment', () => {
     expect(disk.contents().get(FIRST)?.length).toBe(1_048_576);
   });
 });
-
-interface FoundRecord {
-  readonly offset: number;
-  readonly sizeBytes: number;
-  readonly type: number;
-}
-
-function records(bytes: Uint8Array): FoundRecord[] {
-  const found: FoundRecord[] = [];
-  let offset = SEGMENT_HEADER_BYTES;
-  for (;;) {
-    const header = readRecordHeader(bytes, offset, seed);
-    if (header === undefined) return found;
-    found.push({ offset, sizeBytes: header.sizeBytes, type: header.type });
-    offset += (header.sizeBytes + 7) & ~7;
-  }
-}
 
 function batches(bytes: Uint8Array): FoundRecord[] {
   return records(bytes).filter(({ type }) => type === RECORD_TYPES.batch);
@@ -165,8 +125,8 @@ describe('a torn tail', () => {
   });
 
   it('may lack an early sector and have a later one, because sectors are written in any order', async () => {
+    const bench = new StorageBench();
     const log = await bench.create();
-    seed = recordSeed(log.identity);
     for (let i = 0; i < 3; i++) {
       log.submit([{ kind: 'appendOnPrefix', fromIdx: i, entries: [entry(i, 60)] }]);
     }
@@ -294,9 +254,9 @@ describe('damage to synced data is rejected without changing anything', () => {
   ): void {
     const bytes = damaged.fileSystem.bytesOf(file);
     const offset = record?.offset ?? 0;
-    const header = readRecordHeader(bytes, offset, seed);
+    const header = readRecordHeader(bytes, offset, SEED);
     if (header === undefined) throw new Error('no record to forge');
-    writeRecordHeader(bytes, offset, { ...header, ...change(header) }, seed);
+    writeRecordHeader(bytes, offset, { ...header, ...change(header) }, SEED);
   }
 
   it.each([
@@ -362,6 +322,7 @@ describe('damage to synced data is rejected without changing anything', () => {
   });
 
   it('D23: an accepted round above the promise', async () => {
+    const bench = new StorageBench();
     const log = await bench.create();
     const ballot = { configurationId: 1, n: 3, priority: 0, pid: 1 };
     log.submit([{ kind: 'setAcceptedRound', ballot }]);
@@ -458,17 +419,17 @@ describe('data that is not this node’s', () => {
     await expectRefusal(closed, 'OMNIKV_UNSUPPORTED_FORMAT');
     for (const other of [{ type: 9 }, { flags: 2 }]) {
       changed((bytes) => {
-        const header = readRecordHeader(bytes, batch.offset, seed);
-        if (header) writeRecordHeader(bytes, batch.offset, { ...header, ...other }, seed);
+        const header = readRecordHeader(bytes, batch.offset, SEED);
+        if (header) writeRecordHeader(bytes, batch.offset, { ...header, ...other }, SEED);
       });
       await expectRefusal(closed, 'OMNIKV_UNSUPPORTED_FORMAT');
     }
     changed((bytes) => {
       bytes[batch.offset + 48 + 4] = 77;
-      const header = readRecordHeader(bytes, batch.offset, seed);
+      const header = readRecordHeader(bytes, batch.offset, SEED);
       const body = bytes.subarray(batch.offset + 48, batch.offset + batch.sizeBytes);
       if (header) {
-        writeRecordHeader(bytes, batch.offset, { ...header, bodyCrc: crc32(body) }, seed);
+        writeRecordHeader(bytes, batch.offset, { ...header, bodyCrc: crc32(body) }, SEED);
       }
     });
     await expectRefusal(closed, 'OMNIKV_UNSUPPORTED_FORMAT');
@@ -515,7 +476,7 @@ describe('opening', () => {
   it('D20, D10: a clean shutdown ends with a clean Mark that confirms all records', async () => {
     const closed = await closedLog(3);
     const bytes = closed.fileSystem.bytesOf(FIRST);
-    const header = readRecordHeader(bytes, lastRecord(bytes).offset, seed);
+    const header = readRecordHeader(bytes, lastRecord(bytes).offset, SEED);
     expect(header).toMatchObject({ type: RECORD_TYPES.mark, flags: 1 });
     expect(header?.syncedLsn).toBe((header?.lsn ?? 0) - 1);
     expect(readU32(bytes, lastRecord(bytes).offset)).toBe(48);

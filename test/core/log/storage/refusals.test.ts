@@ -4,7 +4,6 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { MARK_DELAY_MS } from '../../../../src/core/base/limits.ts';
 import { stateDraft } from '../../../../src/core/log/storage/format/batch-codec.ts';
-import { recordSeed } from '../../../../src/core/log/storage/format/identity.ts';
 import { LogReplay, isSameState } from '../../../../src/core/log/storage/recovery/log-replay.ts';
 import { scanSegment } from '../../../../src/core/log/storage/recovery/log-scan.ts';
 import {
@@ -15,7 +14,6 @@ import {
   writeRecordHeader,
   type RecordDraft,
   type RecordHeader,
-  type StoredRecordHeader,
 } from '../../../../src/core/log/storage/format/record.ts';
 import {
   parseSegmentFileName,
@@ -25,36 +23,7 @@ import {
 import { EMPTY_STATE } from '../../../../src/core/log/storage/format/stored-state.ts';
 import { crc32 } from '../../../../src/core/base/codec/checksum.ts';
 import { entry, StorageBench, texts } from '../../../support/storage-bench.ts';
-
-const FIRST = `/data/log/${segmentFileName(1, 0)}`;
-
-let seed: number;
-
-interface FoundRecord extends StoredRecordHeader {
-  readonly offset: number;
-}
-
-function records(bytes: Uint8Array): FoundRecord[] {
-  const found: FoundRecord[] = [];
-  let offset = SEGMENT_HEADER_BYTES;
-  for (;;) {
-    const header = readRecordHeader(bytes, offset, seed);
-    if (header === undefined) return found;
-    found.push({ ...header, offset });
-    offset += (header.sizeBytes + 7) & ~7;
-  }
-}
-
-async function crashedLog(count: number, sizeBytes = 60): Promise<StorageBench> {
-  const bench = new StorageBench();
-  const log = await bench.create();
-  seed = recordSeed(log.identity);
-  for (let i = 0; i < count; i++) {
-    log.submit([{ kind: 'appendOnPrefix', fromIdx: i, entries: [entry(i, sizeBytes)] }]);
-    await log.flush();
-  }
-  return StorageBench.after(bench.fileSystem.copy());
-}
+import { crashedLog, FIRST, records, SEED, type FoundRecord } from './crashed-log.ts';
 
 /** The batch of entry `i`, and the bytes of the only segment. */
 function batch(bench: StorageBench, i: number): { bytes: Uint8Array; record: FoundRecord } {
@@ -67,7 +36,7 @@ function batch(bench: StorageBench, i: number): { bytes: Uint8Array; record: Fou
 /** Forges a header with valid checksums but a wrong meaning. */
 function forge(bench: StorageBench, i: number, change: Partial<RecordHeader>): void {
   const { bytes, record } = batch(bench, i);
-  writeRecordHeader(bytes, record.offset, { ...record, ...change }, seed);
+  writeRecordHeader(bytes, record.offset, { ...record, ...change }, SEED);
 }
 
 describe('a rejection names the record and what is wrong with it', () => {
@@ -238,7 +207,6 @@ describe('the end of the last segment (D21)', () => {
   it('may be torn after an idle Mark, because only a clean Mark says that nothing followed', async () => {
     const bench = new StorageBench();
     const log = await bench.create();
-    seed = recordSeed(log.identity);
     for (let i = 0; i < 2; i++) {
       bench.scheduler.fire(MARK_DELAY_MS / 2);
       await log.flush();

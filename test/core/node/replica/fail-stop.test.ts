@@ -8,7 +8,7 @@ import { PendingProposals } from '../../../../src/core/node/replica/requests/pen
 import type { Proposal } from '../../../../src/core/node/replica/requests/request.ts';
 import { KvStateMachine } from '../../../../src/core/store/kv/index.ts';
 import { encodeCommand } from '../../../../src/core/store/wire/index.ts';
-import { increment, put, ReplicaWorld } from '../../../support/replica-world.ts';
+import { increment, put, settledWorld } from '../../../support/replica-world.ts';
 
 function logOf(entries: readonly Uint8Array[]): Consensus {
   const log: Pick<Consensus, 'getDecidedIdx' | 'readDecided'> = {
@@ -23,9 +23,7 @@ const limits = encodeCommand({ kind: 'configure', sessionLimit: 8, oneShotLimit:
 
 describe('a replica whose disk fails', () => {
   it('reports it once, sends nothing more and answers nothing (D17)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     leader.disk.isFast = false;
     const id = leader.oneShot(1, put('key', 5n));
     world.scheduler.runDeferred();
@@ -43,9 +41,7 @@ describe('a replica whose disk fails', () => {
 
 describe('a replica whose disk fails synchronously', () => {
   it('ends its turn at once, and applies, confirms and answers nothing more (D17)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     leader.disk.isImmediate = true;
     vi.spyOn(leader.disk, 'completeFlush').mockImplementation(() => {
       leader.disk.failFlush(new Error('EIO: i/o error, fdatasync'));
@@ -63,9 +59,7 @@ describe('a replica whose disk fails synchronously', () => {
 
 describe('a replica that stops', () => {
   it('schedules a turn for each rejection, so that it is sent at once (S1)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     leader.replica.refuseNew();
     world.settle();
     const id = leader.oneShot(1, put('key', 5n));

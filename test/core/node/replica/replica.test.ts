@@ -5,7 +5,13 @@
 import { describe, expect, it, vi } from 'vitest';
 
 import { IDLE_AFTER_TICKS } from '../../../../src/core/base/limits.ts';
-import { increment, put, ReplicaWorld, type ReplicaNode } from '../../../support/replica-world.ts';
+import {
+  increment,
+  put,
+  ReplicaWorld,
+  settledWorld,
+  type ReplicaNode,
+} from '../../../support/replica-world.ts';
 
 function number(node: ReplicaNode, key: string): bigint | undefined {
   const found = node.stateMachine.store.get(key);
@@ -49,9 +55,7 @@ describe('a replica', () => {
   });
 
   it('makes one append and one flush of all requests of a turn', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     world.posted.length = 0;
     const flushCount = leader.disk.flushCount;
     for (let seed = 1; seed <= 50; seed++) leader.oneShot(seed, increment('n'));
@@ -64,9 +68,7 @@ describe('a replica', () => {
   });
 
   it('sends entries to the followers before its own disk has them (P5)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     leader.disk.isFast = false;
     const id = leader.oneShot(1, put('key', 5n));
     world.settle();
@@ -76,9 +78,7 @@ describe('a replica', () => {
   });
 
   it('as a follower with a fast disk, sends Accepted before it applies decided entries (P3, R8)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     const follower = world.nodes.find((node) => node !== leader)!;
     follower.disk.isImmediate = true;
     leader.oneShot(1, put('key', 1n));
@@ -97,9 +97,7 @@ describe('a replica', () => {
   });
 
   it('needs one turn if the flush completes at once, and a second only if it must wait (R8)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     const follower = world.nodes.find((node) => node !== leader)!;
     for (const node of [leader, follower]) node.disk.isImmediate = true;
     leader.oneShot(1, put('key', 1n));
@@ -128,9 +126,7 @@ describe('a replica', () => {
   });
 
   it('does not answer before an accept quorum has the entry on disk (P3)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     for (const node of world.followers(leader)) node.disk.isFast = false;
     const id = leader.oneShot(1, put('key', 5n));
     world.ticks(3);
@@ -203,9 +199,7 @@ describe('a replica', () => {
   });
 
   it('reports a proposed request as unknown at its deadline (C4)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     for (const node of world.nodes) node.disk.isFast = false;
     const id = leader.oneShot(1, put('key', 5n), 100);
     world.ticks(5);
@@ -216,9 +210,7 @@ describe('a replica', () => {
   });
 
   it('reports requests in progress as unknown when it stops, and rejects the rest (S1)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     for (const node of world.nodes) node.disk.isFast = false;
     const proposed = leader.oneShot(1, put('key', 5n));
     world.settle();
@@ -229,9 +221,7 @@ describe('a replica', () => {
   });
 
   it('rejects writes but serves reads while the disk is nearly full (D19)', () => {
-    const world = new ReplicaWorld(3);
-    const leader = world.elect();
-    world.settle();
+    const { world, leader } = settledWorld();
     leader.diskRoom = 'none';
     const write = leader.oneShot(1, put('key', 5n));
     const read = leader.get('key');

@@ -33,6 +33,7 @@ import { chunksOf } from '../../../support/snapshot-chunks.ts';
 import { aCoordinationOperation } from './coordination-arbitraries.ts';
 import { sweep } from '../../../support/sweep.ts';
 import { valueOfStored } from '../../../../src/core/store/kv/model/paged-string.ts';
+import { EVERYTHING } from './scan-range.ts';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });
@@ -46,14 +47,6 @@ const txn = (
 const acquire = (name: string, ttlMs = 100, limit = 1, waits = true) =>
   ({ kind: 'acquire', name, limit, ttlMs, label: '', waits }) as const;
 const nonceOf = (number: number) => new Uint8Array(new Float64Array([number, 0]).buffer);
-const ALL = {
-  prefix: '',
-  from: undefined,
-  to: undefined,
-  limit: 1_000,
-  isReverse: false,
-  isKeysOnly: false,
-};
 
 class Machine extends KvStateMachine {
   static started(hashSeed?: number): Machine {
@@ -152,7 +145,7 @@ describe('expiry', () => {
     for (let i = 0; i < count; i++) machine.run(put(`k${i}`, u64(1n), count - i));
     machine.clock(0);
     machine.clock(10_000);
-    expect(machine.store.scan(ALL).items.map(({ key }) => key)).toEqual(['k0', 'k1']);
+    expect(machine.store.scan(EVERYTHING).items.map(({ key }) => key)).toEqual(['k0', 'k1']);
   });
 
   it('never moves log time backwards', () => {
@@ -220,7 +213,7 @@ describe('a transaction', () => {
   it('skips only the failed statement if it is told to continue', () => {
     const machine = Machine.started();
     machine.run(txn(failing, [], 'continue'));
-    expect(machine.store.scan(ALL).items.map(({ key }) => key)).toEqual(['a', 'c']);
+    expect(machine.store.scan(EVERYTHING).items.map(({ key }) => key)).toEqual(['a', 'c']);
   });
 
   it('returns one value of the largest size, but not two', () => {
@@ -390,7 +383,7 @@ describe('any log', () => {
           onDelete: (_index, key) => expect(view.delete(key)).toBe(true),
         });
         all.forEach((step) => machine.step(step));
-        const { items } = machine.store.scan(ALL);
+        const { items } = machine.store.scan(EVERYTHING);
         expect(new Map(items.map(({ key, ...found }) => [key, found]))).toEqual(view);
         const sizes = [
           ...items.map(

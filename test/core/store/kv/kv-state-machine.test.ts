@@ -13,6 +13,7 @@ import { MAX_ONE_SHOT_REPLY_BYTES } from '../../../../src/core/store/kv/model/fo
 import { MAX_VALUE_BYTES } from '../../../../src/core/base/limits.ts';
 import { aCommand, nonceOf } from './arbitraries.ts';
 import { sweep } from '../../../support/sweep.ts';
+import { EVERYTHING } from './scan-range.ts';
 
 const CONFIGURE: Command = { kind: 'configure', sessionLimit: 3, oneShotLimit: 3 };
 const add = (key: string): Operation => ({ kind: 'increment', key, by: 1n });
@@ -387,12 +388,5 @@ function readEverything(of: KvStateMachine): void {
 }
 
 function dataOf(of: KvStateMachine) {
-  return of.store.scan({
-    prefix: '',
-    from: undefined,
-    to: undefined,
-    limit: 1_000,
-    isReverse: false,
-    isKeysOnly: false,
-  }).items;
+  return of.store.scan(EVERYTHING).items;
 }

@@ -20,6 +20,7 @@ import {
   MAX_VALUE_BYTES,
 } from '../../../../src/core/base/limits.ts';
 import { anOperation, KEYS, type BaseOperation as Operation } from './arbitraries.ts';
+import { EVERYTHING } from './scan-range.ts';
 
 const u64 = (value: bigint): Value => ({ kind: 'u64', value });
 const text = (value: string): Value => ({ kind: 'text', value });
@@ -29,14 +30,6 @@ const put = (key: string, value: Value): Operation => ({
   value,
   condition: undefined,
 });
-const everything: ScanRange = {
-  prefix: '',
-  from: undefined,
-  to: undefined,
-  limit: 1_000,
-  isReverse: false,
-  isKeysOnly: false,
-};
 
 /** Values by their printed form, so that equality needs no code of the product. */
 const print = (value: Value): string =>
@@ -118,7 +111,7 @@ it('answers and scans as the model does, in any order of operations and scans', 
         }
       }
       expect([...store.entries()].map((item) => item.key)).toEqual(
-        model.scan(everything).map((item) => item.key),
+        model.scan(EVERYTHING).map((item) => item.key),
       );
       for (const key of KEYS) expect(store.get(key)).toEqual(model.data.get(key));
       expect(store.size).toBe(model.data.size);
@@ -131,7 +124,7 @@ describe('a scan backwards from the end of a prefix', () => {
   const scanned = (keys: readonly string[], bounds: Partial<ScanRange>): string[] => {
     const store = new Store();
     for (const [at, key] of keys.entries()) executeStatement(store, put(key, u64(1n)), at + 1);
-    return store.scan({ ...everything, isReverse: true, ...bounds }).items.map((item) => item.key);
+    return store.scan({ ...EVERYTHING, isReverse: true, ...bounds }).items.map((item) => item.key);
   };
 
   it('skips the keys after the prefix', () => {
@@ -165,7 +158,7 @@ it('keeps thousands of keys in order while they are added and removed', async ()
             model.add(key);
           }
           if (scansEvery > 0 && step % (scansEvery * 500) === 0)
-            store.scan({ ...everything, limit: 1 });
+            store.scan({ ...EVERYTHING, limit: 1 });
           if (scansEvery === 1) store.sortKeys(1);
         }
         expect([...store.entries()].map((item) => item.key)).toEqual([...model].sort());
@@ -190,10 +183,10 @@ describe('a scan', () => {
     const store = new Store();
     const large: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
     for (const key of ['a', 'b', 'c']) executeStatement(store, put(key, large), 1);
-    const first = store.scan(everything);
+    const first = store.scan(EVERYTHING);
     expect(first.items.map((item) => item.key)).toEqual(['a']);
     expect(first.hasMore).toBe(true);
-    const last = store.scan({ ...everything, from: 'b\0' });
+    const last = store.scan({ ...EVERYTHING, from: 'b\0' });
     expect(last.items.map((item) => item.key)).toEqual(['c']);
     expect(last.hasMore).toBe(false);
     expect(MAX_SCAN_BYTES).toBeLessThanOrEqual(MAX_VALUE_BYTES);
@@ -203,7 +196,7 @@ describe('a scan', () => {
     const store = new Store();
     const large: Value = { kind: 'bytes', value: new Uint8Array(MAX_VALUE_BYTES) };
     for (const key of ['a', 'b', 'c']) executeStatement(store, put(key, large), 7);
-    const { items } = store.scan({ ...everything, isKeysOnly: true });
+    const { items } = store.scan({ ...EVERYTHING, isKeysOnly: true });
     expect(items.map((item) => [item.key, item.version])).toEqual([
       ['a', 7],
       ['b', 7],
@@ -217,7 +210,7 @@ describe('a scan', () => {
   it('returns at most MAX_SCAN_LIMIT items', () => {
     const store = new Store();
     for (let at = 0; at <= MAX_SCAN_LIMIT; at++) executeStatement(store, put(`k${at}`, u64(1n)), 1);
-    const { items, hasMore } = store.scan({ ...everything, limit: Number.MAX_SAFE_INTEGER });
+    const { items, hasMore } = store.scan({ ...EVERYTHING, limit: Number.MAX_SAFE_INTEGER });
     expect(items).toHaveLength(MAX_SCAN_LIMIT);
     expect(hasMore).toBe(true);
   });

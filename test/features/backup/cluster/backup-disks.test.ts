@@ -22,11 +22,11 @@ function newLayout(): ClusterLayout {
   return layout;
 }
 
-it('waits for the disk although an archive is under its mount point, until that is accepted', async () => {
+/** The guard of an archive whose recorded mount point has no disk mounted. */
+function guardedMountPoint() {
   const layout = newLayout();
   const place = join(layout.directory, 'mount');
   for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
-  writeFileSync(join(place, 'old.snapshot'), '');
   storeMountPoint({ layout, features: CLUSTER_FEATURES }, place, place);
   const cluster: Partial<Cluster> = {
     layout,
@@ -34,7 +34,12 @@ it('waits for the disk although an archive is under its mount point, until that 
     pids: [1],
     clusterId: 'c',
   };
-  const guard = new MountGuard(cluster as Cluster, place);
+  return { layout, place, guard: new MountGuard(cluster as Cluster, place) };
+}
+
+it('waits for the disk although an archive is under its mount point, until that is accepted', async () => {
+  const { layout, place, guard } = guardedMountPoint();
+  writeFileSync(join(place, 'old.snapshot'), '');
   await expect(guard.check()).rejects.toThrow('--accept-disk');
   expect(storeMountPoint({ layout, features: CLUSTER_FEATURES }, place, undefined)).toBe(place);
   await expect(guard.check()).resolves.toBeUndefined();
@@ -47,17 +52,7 @@ it.each<[string, (store: ObjectStore) => Promise<unknown>]>([
   ['delete', (store) => store.delete('1.log')],
   ['get', (store) => store.get('1.log')[Symbol.asyncIterator]().next()],
 ])('reports an outage if the disk disappears between the check and a %s', async (_, call) => {
-  const layout = newLayout();
-  const place = join(layout.directory, 'mount');
-  for (const path of [place, layout.nodeDataDirectory(1)]) mkdirSync(path, { recursive: true });
-  storeMountPoint({ layout, features: CLUSTER_FEATURES }, place, place);
-  const cluster: Partial<Cluster> = {
-    layout,
-    features: CLUSTER_FEATURES,
-    pids: [1],
-    clusterId: 'c',
-  };
-  const guard = new MountGuard(cluster as Cluster, place);
+  const { place, guard } = guardedMountPoint();
   vi.spyOn(guard, 'check').mockResolvedValueOnce();
   await expect(call(guard.protect(new DirectoryStore(place)))).rejects.toThrow('is not mounted');
 });

@@ -186,6 +186,21 @@ it('a peer can fetch the chunk with the largest stored reply', () => {
   expect(reply).toHaveProperty('reply.results.length', MAX_REDIS_ENTRY_BYTES);
 });
 
+/** Loads a snapshot of the state into a new machine, converted as a restore converts it. */
+function restore(state: RedisState) {
+  const options = { clusterId: 'cd'.repeat(16), wallMs: 1_000_100, keepsDeadlines: false };
+  const restored = new RestoredState(options);
+  const { machine } = new RedisState();
+  for (const chunk of chunksOf(state.machine.freeze())) {
+    const decoded = decodeChunk(chunk);
+    const part =
+      decoded.ok && decoded.value.kind !== 'end' ? restored.convert(decoded.value) : undefined;
+    if (part !== undefined) machine.load(part);
+  }
+  machine.endLoading(100);
+  return { restored, machine };
+}
+
 it('D40, D41: a restore drops the subscriptions, and ages the deadlines of Redis keys', () => {
   const state = new RedisState();
   state.run([
@@ -196,19 +211,7 @@ it('D40, D41: a restore drops the subscriptions, and ages the deadlines of Redis
   ]);
   state.run([add('gateway', 'channel', 16), expire('gateway', 500, 16)]);
   state.advance(0);
-  const restored = new RestoredState({
-    clusterId: 'cd'.repeat(16),
-    wallMs: 1_000_100,
-    keepsDeadlines: false,
-  });
-  const { machine } = new RedisState();
-  for (const chunk of chunksOf(state.machine.freeze())) {
-    const decoded = decodeChunk(chunk);
-    const part =
-      decoded.ok && decoded.value.kind !== 'end' ? restored.convert(decoded.value) : undefined;
-    if (part !== undefined) machine.load(part);
-  }
-  machine.endLoading(100);
+  const { restored, machine } = restore(state);
   expect([restored.expiringKeyCount, restored.overdueKeyCount]).toEqual([2, 1]);
   machine.apply(100, { kind: 'clock', logMs: machine.nowMs, wallMs: 0 });
   expect([0, 1, 16].map((db) => machine.store.redis.database(db).size)).toEqual([1, 0, 0]);
@@ -221,16 +224,7 @@ it('a restore keeps the eviction policies and other stored settings, but no held
     set('notify-keyspace-events', 'Ex', SETTINGS_DATABASE),
     set('reply', 'held', REPLIES_DATABASE),
   ]);
-  const options = { clusterId: 'cd'.repeat(16), wallMs: 1_000_100, keepsDeadlines: false };
-  const restored = new RestoredState(options);
-  const { machine } = new RedisState();
-  for (const chunk of chunksOf(state.machine.freeze())) {
-    const decoded = decodeChunk(chunk);
-    const part =
-      decoded.ok && decoded.value.kind !== 'end' ? restored.convert(decoded.value) : undefined;
-    if (part !== undefined) machine.load(part);
-  }
-  machine.endLoading(100);
+  const { machine } = restore(state);
   const { redis } = machine.store;
   expect([...policiesOf(redis).keys()]).toEqual([1]);
   expect(storedSetting(redis, 'notify-keyspace-events')).toBe('Ex');
