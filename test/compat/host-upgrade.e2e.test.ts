@@ -102,7 +102,11 @@ it.for(BEGINNINGS)(
     await current('db3', 'start --no-wait');
     await current('db2', 'start');
     if (isRestored) {
-      const { error } = await root.json('upgrade', 'finish', '--yes', '--dir', 'db2');
+      // A busy machine may hold an election at any time.
+      const { error } = await until(async () => {
+        const answer = await root.json('upgrade', 'finish', '--yes', '--dir', 'db2');
+        return answer.error?.code !== 'OMNIKV_NO_QUORUM' && answer;
+      }, 'an answer outside an election');
       expect(error?.message).toContain('node 1 does not answer, so its release is unknown');
     }
     await current('db1', 'start');
