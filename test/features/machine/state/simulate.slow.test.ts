@@ -96,7 +96,7 @@ describe('simulate', () => {
     expect(error.message).toContain('a restart would lose');
     const late = shop(() => void setTimeout(() => undefined));
     const { message } = await failureOf(simulate(late, { command, seed: 1 }));
-    expect(message).toMatch(/the machine called setTimeout\(\) at .*simulate\.test\.ts:\d+/);
+    expect(message).toMatch(/the machine called setTimeout\(\) at .*simulate\.slow\.test\.ts:\d+/);
   });
 
   it('reports a failed check, and a state that cannot be saved', async () => {
