@@ -54,7 +54,8 @@ function clusterStatusOf(
   const byLog = all.every(({ log }) => log !== undefined)
     ? all.toSorted((a, b) => compareLogs(b.log!, a.log!))
     : all;
-  // Fewer than half of the members may miss the quorum that decided an entry, which one of them has only fetched.
+  // If fewer than half of the members answer, none of them may have accepted the round that decided an
+  // entry. A node that has fetched such entries is then ahead of the best log.
   const [best] = byLog;
   const isOutdone = best?.log !== undefined && all[0]!.appliedIdx > best.log.acceptedIdx;
   return {
