@@ -27,7 +27,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     id: 1861,
     title: "a follower that has decided more than its leader's whole log is synchronised",
     edits: [
-      { file: GUARD, find: 'haveImpossibleLengths(this.#options.log, summary)', replace: 'false' },
+      { file: GUARD, find: 'haveImpossibleLengths(this.#extent, summary)', replace: 'false' },
     ],
     kill: async (load) => (await forksOf(load)).stopsAServerThatIsAheadOfAllThatIsLeft(),
   },
@@ -48,5 +48,19 @@ export const FORK_MUTANTS: readonly Mutant[] = [
       { file: GUARD, find: 'if (isQuorum && members.configurationId > 0)', replace: 'if (true)' },
     ],
     kill: async (load) => (await forksOf(load)).keepsAPairApartWithoutStoppingEither(),
+  },
+  {
+    ...COMMON,
+    id: 1977,
+    title: 'a forked server neither stops nor catches up once a follower has compacted the fork',
+    edits: [{ file: GUARD, find: 'return hasEntry &&', replace: 'return false &&' }],
+    kill: async (load) => (await forksOf(load)).stopsAForkedFollowerThatOnlyTheLeaderCanCompare(),
+  },
+  {
+    ...COMMON,
+    id: 1978,
+    title: "a transfer from the leader hides that a later one contradicts the leader's log",
+    edits: [{ file: GUARD, find: 'lastFetch?.decidedIdx === decidedIdx ?', replace: 'false ?' }],
+    kill: async (load) => (await forksOf(load)).keepsAFollowerThatFetchedFromBothSidesApart(),
   },
 ];

@@ -11,12 +11,20 @@ describe('after a restore from copies of different ages, the cluster', () => {
     forks.stopsAServerThatIsAheadOfAllThatIsLeft,
   );
   it(
+    'stops a follower that differs from the leader, if the other follower has compacted the fork',
+    forks.stopsAForkedFollowerThatOnlyTheLeaderCanCompare,
+  );
+  it(
     'stops a candidate of the other side, whatever its ballot',
     forks.stopsAForkedCandidateWithAHigherBallot,
   );
   it(
     'stops a server that follows a ballot which its leader has forgotten',
     forks.stopsAServerThatFollowsAForgottenBallot,
+  );
+  it(
+    'keeps a follower that has fetched from a newer copy apart from its leader',
+    forks.keepsAFollowerThatFetchedFromBothSidesApart,
   );
   it(
     'keeps two servers apart, and stops neither without a quorum against it',

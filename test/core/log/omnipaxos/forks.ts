@@ -104,6 +104,13 @@ export function stopsAServerThatIsAheadOfAllThatIsLeft() {
   assertThirdStops(cluster, newer);
 }
 
+export function stopsAForkedFollowerThatOnlyTheLeaderCanCompare() {
+  const { cluster, newer } = restored((original) => original.write(2));
+  cluster.write(12);
+  cluster.at(2).compact(2);
+  assertThirdStops(cluster, newer);
+}
+
 export function stopsAForkedCandidateWithAHigherBallot() {
   const { cluster, newer } = restored((original) => {
     for (const pid of [2, 3, 2, 3]) original.lead(pid);
@@ -132,6 +139,33 @@ export function stopsAServerThatFollowsAForgottenBallot() {
   cluster.run();
   assert.deepEqual(cluster.stopped, [3]);
   cluster.assertServing([1, 2]);
+}
+
+export function keepsAFollowerThatFetchedFromBothSidesApart() {
+  const cluster = new Cluster();
+  for (const pid of PIDS) cluster.start(pid);
+  cluster.lead(1);
+  const copies = [2, 1, 3].map((pid) => (cluster.write(2), cluster.at(pid).copy()));
+  cluster.servers.clear();
+  for (const [at, pid] of [2, 1].entries()) cluster.start(pid, copies[at]);
+  // Server 2 fetches from the leader, and then from the newest copy before its AcceptSync arrives.
+  const held: Message<Uint8Array>[] = [];
+  cluster.isLost = (message) => message.body.kind === 'acceptSync' && held.push(message) > 0;
+  cluster.at(1).paxos.tryBecomeLeader();
+  cluster.run(3);
+  cluster.start(3, copies[2]);
+  const follower = cluster.at(2).paxos;
+  for (const to of [1, 3]) {
+    const [source, fromIdx] = [cluster.at(to).paxos, follower.getDecidedIdx()];
+    const body = { kind: 'decidedRequest', fromIdx } as const;
+    source.handleIncoming({ configurationId: 1, from: 2, to, body });
+    for (const message of source.takeOutgoingMessages())
+      if (message.body.kind === 'decidedEntries') follower.handleIncoming(message);
+    assert.ok(follower.getDecidedIdx() > fromIdx);
+  }
+  assert.deepEqual(follower.forkedPids, []);
+  follower.handleIncoming(held[0]!);
+  assert.deepEqual(follower.forkedPids, [1]);
 }
 
 export function keepsAPairApartWithoutStoppingEither() {

@@ -26,7 +26,7 @@ import {
   type Pid,
   type StoragePosition,
 } from '../model/ballot.ts';
-import type { LogSlice, SnapshotInfo } from '../model/messages.ts';
+import type { LogExtent, LogSlice, SnapshotInfo } from '../model/messages.ts';
 import type { LogWatcher } from '../model/options.ts';
 import type { StopSign, StopSigns } from '../model/stop-sign.ts';
 import {
@@ -57,6 +57,9 @@ interface ReplicatedLogOptions<T> {
   readonly waitsForFirstFetch?: boolean | undefined;
 }
 
+/** The decided index after a transfer, and the decided round of the server that sent it. */
+type Fetch = Pick<LogExtent, 'decidedIdx' | 'decidedRound'>;
+
 export class ReplicatedLog<T> {
   readonly #storage: Storage<T>;
   readonly #pid: Pid;
@@ -79,6 +82,7 @@ export class ReplicatedLog<T> {
   #fetchedPosition: StoragePosition = 0;
   /** The bytes of decided entries fetched from other servers since `fetchedPosition`. */
   #fetchedBytes = 0;
+  #lastFetch: Fetch | undefined;
   readonly #accepted: AcceptedLog;
   readonly #stopSigns: StopSigns<T>;
   #configuration: Configuration | undefined;
@@ -190,6 +194,9 @@ export class ReplicatedLog<T> {
     const isKnown = this.#decidedIdx > (this.#configuration?.sinceIdx ?? 0);
     if (!isKnown && this.#isFirst(this.#acceptedRound)) return this.#decidedRound;
     return maxBallot(this.#acceptedRound, this.#decidedRound);
+  }
+  get lastFetch(): Fetch | undefined {
+    return this.#lastFetch;
   }
   /** The decided round in the storage. Any but the zero ballot proves the founding (Z26). */
   get storedDecidedRound(): Ballot {
@@ -340,7 +347,7 @@ export class ReplicatedLog<T> {
       operations.push({ kind: 'appendOnPrefix', fromIdx, entries });
     }
     operations.push(...this.#raiseRounds(round));
-    this.#noteFetch();
+    this.#noteFetch(endIdx, round);
     this.decide(endIdx);
     this.#submit([...operations, this.#decidedOperation()]);
     if (this.#fetchedBytes < MAX_INFLIGHT_BYTES) return;
@@ -393,7 +400,7 @@ export class ReplicatedLog<T> {
     const { snapshotIdx } = snapshot;
     assert(snapshotIdx > this.#decidedIdx, 'an installed snapshot is ahead of the decided log');
     this.#reportFetchedRound(round);
-    this.#noteFetch();
+    this.#noteFetch(snapshotIdx, round);
     // This includes equal indices: the snapshot then covers a stop sign at the end of this log,
     // which may never have been chosen and must be forgotten (H23).
     if (snapshotIdx >= this.#acceptedIdx) {
@@ -448,7 +455,8 @@ export class ReplicatedLog<T> {
   }
 
   /** Called before the batch with fetched entries is submitted. */
-  #noteFetch(): void {
+  #noteFetch(decidedIdx: LogIndex, decidedRound: Ballot): void {
+    this.#lastFetch = { decidedIdx, decidedRound };
     if (this.#waitsForFirstFetch && this.#decidedIdx === 0)
       this.#fetchedPosition = this.#lastPosition + 1;
   }

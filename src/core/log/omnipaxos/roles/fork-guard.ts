@@ -22,9 +22,11 @@ import { ballotsEqual, type Ballot, type LogIndex, type Pid } from '../model/bal
 import type {
   AcceptSync,
   DecidedEntries,
+  LogExtent,
   LogSummary,
   Message,
   MessageBody,
+  SnapshotOffer,
 } from '../model/messages.ts';
 import type { EntryComparison } from '../model/options.ts';
 import { announceDecidedIdx, requestDecided } from './decided-transfer.ts';
@@ -49,6 +51,8 @@ type Finding =
       readonly kind: 'forked';
       /** Where the logs differ. Undefined if their lengths alone prove the fork. */
       readonly idx: LogIndex | undefined;
+      /** The round whose log has the peer's entry at `idx`. */
+      readonly round: Ballot | undefined;
       /** False while a codec may be the cause, because the peer has not confirmed the difference. */
       readonly isCertain: boolean;
     };
@@ -118,8 +122,8 @@ export class ForkGuard<T> {
       this.#options.resign();
       return false;
     }
-    if (summary !== undefined && haveImpossibleLengths(this.#options.log, summary))
-      return this.#noteFork(from, undefined, true);
+    if (summary !== undefined && haveImpossibleLengths(this.#extent, summary))
+      return this.#noteFork(from, true);
     if (summary?.seesFork === false && !this.forkedPids.includes(from)) this.#noteEqual(from);
     const hasEntries = body.kind === 'decidedEntries' || body.kind === 'acceptSync';
     if (hasEntries && !this.#compareEntries(from, body, summary?.seesFork === true)) return false;
@@ -127,9 +131,8 @@ export class ForkGuard<T> {
     const kind = this.#findings.get(from)?.kind;
     // A request changes nothing here, and its answer shows the fork to the other server.
     if (kind === 'forked') return body.kind === 'decidedRequest';
-    // A snapshot of the other side would replace the entries that only this server may have.
     if (body.kind === 'snapshotOffer' && this.forkedPids.includes(body.decidedRound.pid))
-      return false;
+      return this.#declineSnapshot(from, body);
     if (summary === undefined || kind === 'equal') return true;
     return this.#compareDigests(from, body, summary);
   }
@@ -143,10 +146,20 @@ export class ForkGuard<T> {
     if (this.#ticks - this.#toldAtTick >= roundTicks) this.#tellForks();
   }
 
+  /**
+   * The log's own decided round never falls. The round of its last transfer may be lower, and then
+   * shows which later leaders lack these entries.
+   */
+  get #extent(): LogExtent {
+    const { acceptedRound, acceptedIdx, decidedRound, decidedIdx, lastFetch } = this.#options.log;
+    const decided = lastFetch?.decidedIdx === decidedIdx ? lastFetch : { decidedIdx, decidedRound };
+    return { acceptedRound, acceptedIdx, ...decided };
+  }
+
   /** Describes this log, with the digests of the entries just below `beforeIdx`. */
   #summarize(to: Pid, beforeIdx: LogIndex): LogSummary {
     const { log, comparison } = this.#options;
-    const { acceptedRound, acceptedIdx, decidedRound, decidedIdx } = log;
+    const { acceptedRound, acceptedIdx, decidedRound, decidedIdx } = this.#extent;
     // Only a decided entry can be requested, which alone clears a digest that differs by mistake.
     const endIdx = Math.min(beforeIdx, comparison.isExact ? acceptedIdx : decidedIdx);
     // A request for the very first entry is answered with the snapshot instead.
@@ -188,7 +201,12 @@ export class ForkGuard<T> {
       return comparison.differ(entry, body.entries[fromIdx + i - body.firstIdx] as T);
     });
     if (at >= 0 && mustAgreeAt(fromIdx + at, log, theirs))
-      return this.#noteFork(from, fromIdx + at, comparison.isExact || seesFork);
+      return this.#noteFork(
+        from,
+        comparison.isExact || seesFork,
+        fromIdx + at,
+        theirs.decidedRound,
+      );
     if (body.kind === 'acceptSync' || own.length === 0 || finding?.kind === 'forked') return true;
     const isAnswer = finding?.kind === 'suspect' && finding.idx === body.firstIdx;
     if (at < 0 && (isAnswer || seesFork)) {
@@ -226,6 +244,17 @@ export class ForkGuard<T> {
     return false;
   }
 
+  /**
+   * A snapshot of the other side would replace the entries that only this server may have. Its sender
+   * differs too if it has decided the entry that differs, in the round of a leader that has shown it.
+   */
+  #declineSnapshot(from: Pid, { decidedIdx, decidedRound }: SnapshotOffer): false {
+    const fork = this.#findings.get(decidedRound.pid);
+    if (fork?.kind !== 'forked' || fork.idx === undefined || fork.round === undefined) return false;
+    const hasEntry = fork.idx < decidedIdx && ballotsEqual(fork.round, decidedRound);
+    return hasEntry && this.#noteFork(from, true, fork.idx, fork.round);
+  }
+
   #noteEqual(pid: Pid): void {
     if (this.#findings.get(pid)?.kind === 'equal') return;
     this.#findings.set(pid, { kind: 'equal', atTick: this.#ticks });
@@ -233,12 +262,12 @@ export class ForkGuard<T> {
   }
 
   /** Stops this server if its log differs from those of a quorum. Returns false otherwise. */
-  #noteFork(pid: Pid, idx: LogIndex | undefined, isProven: boolean): false {
+  #noteFork(pid: Pid, isProven: boolean, idx?: LogIndex, round?: Ballot): false {
     const { members, emit } = this.#options.context();
     const wasNoted = this.#findings.get(pid)?.kind === 'forked';
     const wasCertain = this.forkedPids.includes(pid);
     const isCertain = wasCertain || isProven;
-    this.#findings.set(pid, { kind: 'forked', idx, isCertain, atTick: this.#ticks });
+    this.#findings.set(pid, { kind: 'forked', idx, round, isCertain, atTick: this.#ticks });
     if (wasNoted && isCertain === wasCertain) return false;
     if (isCertain) emit({ kind: 'logsDiffer', pid });
     const against = this.forkedPids.filter((each) => members.peers.includes(each));
