@@ -53,7 +53,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     ...COMMON,
     id: 1977,
     title: 'a forked server neither stops nor catches up once a follower has compacted the fork',
-    edits: [{ file: GUARD, find: 'return hasEntry &&', replace: 'return false &&' }],
+    edits: [{ file: GUARD, find: 'this.#noteCompactedFork(from, summary);', replace: ';' }],
     kill: async (load) => (await forksOf(load)).stopsAForkedFollowerThatOnlyTheLeaderCanCompare(),
   },
   {

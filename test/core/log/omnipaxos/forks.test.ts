@@ -27,6 +27,10 @@ describe('after a restore from copies of different ages, the cluster', () => {
     forks.keepsAFollowerThatFetchedFromBothSidesApart,
   );
   it(
+    'sees no fork with a peer of the same side, whose ballot a restored leader has used again',
+    forks.trustsAPeerWhoseBallotARestoredLeaderReuses,
+  );
+  it(
     'keeps two servers apart, and stops neither without a quorum against it',
     forks.keepsAPairApartWithoutStoppingEither,
   );

@@ -43,6 +43,15 @@ class Cluster {
     }
   }
 
+  /** Delivers one request for decided entries and its answer, ahead of all other messages. */
+  fetch(from: number, to: number) {
+    const [asker, source] = [this.at(from).paxos, this.at(to).paxos];
+    const body = { kind: 'decidedRequest', fromIdx: asker.getDecidedIdx() } as const;
+    source.handleIncoming({ configurationId: 1, from, to, body });
+    const isAnswer = ({ body: { kind } }: Message<Uint8Array>) => /Entries|Offer/.test(kind);
+    asker.handleIncoming(source.takeOutgoingMessages().findLast(isAnswer)!);
+  }
+
   lead(pid: number) {
     this.at(pid).paxos.tryBecomeLeader();
     this.run(10);
@@ -155,17 +164,32 @@ export function keepsAFollowerThatFetchedFromBothSidesApart() {
   cluster.run(3);
   cluster.start(3, copies[2]);
   const follower = cluster.at(2).paxos;
-  for (const to of [1, 3]) {
-    const [source, fromIdx] = [cluster.at(to).paxos, follower.getDecidedIdx()];
-    const body = { kind: 'decidedRequest', fromIdx } as const;
-    source.handleIncoming({ configurationId: 1, from: 2, to, body });
-    for (const message of source.takeOutgoingMessages())
-      if (message.body.kind === 'decidedEntries') follower.handleIncoming(message);
-    assert.ok(follower.getDecidedIdx() > fromIdx);
-  }
+  for (const source of [1, 3]) cluster.fetch(2, source);
   assert.deepEqual(follower.forkedPids, []);
   follower.handleIncoming(held[0]!);
   assert.deepEqual(follower.forkedPids, [1]);
+}
+
+export function trustsAPeerWhoseBallotARestoredLeaderReuses() {
+  let newest: Copy[] = [];
+  const { cluster } = restored((original) => {
+    original.at(1).paxos.resign();
+    original.lead(1);
+    original.write(4);
+    newest = [original.at(3).copy()];
+    original.write(8);
+    original.at(2).compact(2);
+    newest.unshift(original.at(2).copy());
+  });
+  cluster.write(4);
+  // Server 3 learns of its fork with the leader before it asks server 2, which has compacted it.
+  cluster.servers.delete(2);
+  cluster.start(3, newest[1]);
+  cluster.run(20);
+  assert.deepEqual(cluster.at(3).paxos.forkedPids, [1]);
+  cluster.start(2, newest[0]);
+  cluster.fetch(3, 2);
+  assert.deepEqual(cluster.at(3).paxos.forkedPids, [1]);
 }
 
 export function keepsAPairApartWithoutStoppingEither() {

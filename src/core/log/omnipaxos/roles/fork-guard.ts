@@ -26,7 +26,6 @@ import type {
   LogSummary,
   Message,
   MessageBody,
-  SnapshotOffer,
 } from '../model/messages.ts';
 import type { EntryComparison } from '../model/options.ts';
 import { announceDecidedIdx, requestDecided } from './decided-transfer.ts';
@@ -42,6 +41,12 @@ const SAMPLE_BYTES = 256 * 1024;
  */
 const KEPT_ROUNDS = 10;
 
+/** Where two logs differ, and the round with which the peer has sent its entry. */
+interface ForkedEntry {
+  readonly idx: LogIndex;
+  readonly round: Ballot;
+}
+
 type Finding =
   /** The peer's digest of this entry differs, and the entry itself has been requested. */
   | { readonly kind: 'suspect'; readonly idx: LogIndex; readonly askedAtTick: number }
@@ -49,10 +54,8 @@ type Finding =
   | { readonly kind: 'equal' }
   | {
       readonly kind: 'forked';
-      /** Where the logs differ. Undefined if their lengths alone prove the fork. */
-      readonly idx: LogIndex | undefined;
-      /** The round whose log has the peer's entry at `idx`. */
-      readonly round: Ballot | undefined;
+      /** Undefined if the lengths of the logs alone prove the fork. */
+      readonly entry: ForkedEntry | undefined;
       /** False while a codec may be the cause, because the peer has not confirmed the difference. */
       readonly isCertain: boolean;
     };
@@ -123,7 +126,7 @@ export class ForkGuard<T> {
       return false;
     }
     if (summary !== undefined && haveImpossibleLengths(this.#extent, summary))
-      return this.#noteFork(from, true);
+      return this.#noteFork(from, undefined, true);
     if (summary?.seesFork === false && !this.forkedPids.includes(from)) this.#noteEqual(from);
     const hasEntries = body.kind === 'decidedEntries' || body.kind === 'acceptSync';
     if (hasEntries && !this.#compareEntries(from, body, summary?.seesFork === true)) return false;
@@ -131,8 +134,11 @@ export class ForkGuard<T> {
     const kind = this.#findings.get(from)?.kind;
     // A request changes nothing here, and its answer shows the fork to the other server.
     if (kind === 'forked') return body.kind === 'decidedRequest';
-    if (body.kind === 'snapshotOffer' && this.forkedPids.includes(body.decidedRound.pid))
-      return this.#declineSnapshot(from, body);
+    // A snapshot of the other side would replace the entries that only this server may have.
+    if (body.kind === 'snapshotOffer' && this.forkedPids.includes(body.decidedRound.pid)) {
+      if (body.isAnswer && summary !== undefined) this.#noteCompactedFork(from, summary);
+      return false;
+    }
     if (summary === undefined || kind === 'equal') return true;
     return this.#compareDigests(from, body, summary);
   }
@@ -200,13 +206,9 @@ export class ForkGuard<T> {
     const at = own.findIndex((entry, i) => {
       return comparison.differ(entry, body.entries[fromIdx + i - body.firstIdx] as T);
     });
-    if (at >= 0 && mustAgreeAt(fromIdx + at, log, theirs))
-      return this.#noteFork(
-        from,
-        comparison.isExact || seesFork,
-        fromIdx + at,
-        theirs.decidedRound,
-      );
+    const entry = { idx: fromIdx + at, round: theirs.decidedRound };
+    if (at >= 0 && mustAgreeAt(entry.idx, log, theirs))
+      return this.#noteFork(from, entry, comparison.isExact || seesFork);
     if (body.kind === 'acceptSync' || own.length === 0 || finding?.kind === 'forked') return true;
     const isAnswer = finding?.kind === 'suspect' && finding.idx === body.firstIdx;
     if (at < 0 && (isAnswer || seesFork)) {
@@ -245,14 +247,17 @@ export class ForkGuard<T> {
   }
 
   /**
-   * A snapshot of the other side would replace the entries that only this server may have. Its sender
-   * differs too if it has decided the entry that differs, in the round of a leader that has shown it.
+   * A peer that has compacted the fork cannot show its entry. It differs from this server too if it has
+   * decided that index in the round in which the round's leader has shown another entry.
    */
-  #declineSnapshot(from: Pid, { decidedIdx, decidedRound }: SnapshotOffer): false {
+  #noteCompactedFork(from: Pid, { decidedIdx, decidedRound }: LogSummary): void {
     const fork = this.#findings.get(decidedRound.pid);
-    if (fork?.kind !== 'forked' || fork.idx === undefined || fork.round === undefined) return false;
-    const hasEntry = fork.idx < decidedIdx && ballotsEqual(fork.round, decidedRound);
-    return hasEntry && this.#noteFork(from, true, fork.idx, fork.round);
+    if (fork?.kind !== 'forked' || !fork.isCertain || fork.entry === undefined) return;
+    const { idx, round } = fork.entry;
+    // If this log has the round too, a restored leader has reused it, so the round proves nothing.
+    if (ballotsEqual(round, this.#options.log.decidedRound)) return;
+    if (idx < decidedIdx && ballotsEqual(round, decidedRound))
+      this.#noteFork(from, fork.entry, true);
   }
 
   #noteEqual(pid: Pid): void {
@@ -262,12 +267,12 @@ export class ForkGuard<T> {
   }
 
   /** Stops this server if its log differs from those of a quorum. Returns false otherwise. */
-  #noteFork(pid: Pid, isProven: boolean, idx?: LogIndex, round?: Ballot): false {
+  #noteFork(pid: Pid, entry: ForkedEntry | undefined, isProven: boolean): false {
     const { members, emit } = this.#options.context();
     const wasNoted = this.#findings.get(pid)?.kind === 'forked';
     const wasCertain = this.forkedPids.includes(pid);
     const isCertain = wasCertain || isProven;
-    this.#findings.set(pid, { kind: 'forked', idx, round, isCertain, atTick: this.#ticks });
+    this.#findings.set(pid, { kind: 'forked', entry, isCertain, atTick: this.#ticks });
     if (wasNoted && isCertain === wasCertain) return false;
     if (isCertain) emit({ kind: 'logsDiffer', pid });
     const against = this.forkedPids.filter((each) => members.peers.includes(each));
@@ -289,7 +294,7 @@ export class ForkGuard<T> {
     const context = this.#options.context();
     const { log, members, outbox } = context;
     const forks = new Map<Pid, LogIndex | undefined>();
-    for (const [pid, it] of this.#findings) if (it.kind === 'forked') forks.set(pid, it.idx);
+    for (const [pid, it] of this.#findings) if (it.kind === 'forked') forks.set(pid, it.entry?.idx);
     if (forks.size === 0) return;
     const { decidedIdx, decidedRound, compactedIdx } = log;
     for (const to of new Set([...members.peers, ...forks.keys()])) {
