@@ -27,5 +27,5 @@ export { hostsOf, nodeNames, resolveNode } from './nodes/named-nodes.ts';
 export { resolveSelectors, type ResolveSelectorsOptions } from './nodes/selectors.ts';
 export { collectStatus, type ClusterStatus, type NodeView } from './status/cluster-status.ts';
 export { verifyCluster, type VerifiedNode, type VerifyReport } from './status/verify-cluster.ts';
-export { logPositionOf, newestSurvivor, type LogPosition } from './diagnosis/newest-survivor.ts';
+export { logPositionOf, newestSurvivor } from './diagnosis/newest-survivor.ts';
 export { nodesThatAre } from './nodes/node-contact.ts';

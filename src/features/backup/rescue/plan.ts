@@ -5,7 +5,8 @@
  */
 
 import { meetsEveryQuorum, type Membership } from '../../../core/base/membership.ts';
-import { newestSurvivor, type LogPosition } from '../../../core/admin/index.ts';
+import { newestSurvivor } from '../../../core/admin/index.ts';
+import type { LogPosition } from '../../../core/log/omnipaxos/model/newest-log.ts';
 
 export type NodeFacts = { readonly pid: number; readonly isHere: boolean } & (
   | { readonly state: 'running'; readonly log: LogPosition }

@@ -17,7 +17,7 @@ import { archiveStateOf } from '../../../core/store/kv/archive-state.ts';
 import { KvStateMachine } from '../../../core/store/kv/kv-state-machine.ts';
 import { machine } from '../../../core/base/platform/machine.ts';
 import { nodeFileSystem as fileSystem } from '../../../core/base/platform/node/node-file-system.ts';
-import { compareLogs } from '../../../core/log/omnipaxos/model/ballot.ts';
+import { withNewestLog } from '../../../core/log/omnipaxos/model/newest-log.ts';
 import type { StoredState } from '../../../core/log/omnipaxos/model/storage-port.ts';
 import { readIdentity, readMembershipFile } from '../../../core/log/storage/index.ts';
 import type { DirectoryIdentity } from '../../../core/log/storage/format/identity.ts';
@@ -192,15 +192,8 @@ function foundersOf(path: string): readonly number[] | undefined {
   }
 }
 
-/**
- * Returns the node whose log a new leader would adopt. If at least half of the nodes survive, that
- * log has every acknowledged write. With fewer, a node that was catching up may have decided
- * entries beyond the end of that log, and is then preferred.
- */
 export function newestOf(nodes: readonly StoppedNode[]): StoppedNode {
-  const best = nodes.reduce((a, b) => (compareLogs(b.state, a.state) > 0 ? b : a));
-  const surest = nodes.reduce((a, b) => (b.state.decidedIdx > a.state.decidedIdx ? b : a));
-  return surest.state.decidedIdx > best.state.acceptedIdx ? surest : best;
+  return withNewestLog(nodes, ({ state }) => state);
 }
 
 async function refuseRunning(path: string): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { OmnikvError } from '../../../core/base/errors.ts';
 import { isObject } from '../../../core/base/json.ts';
-import { compareLogs } from '../../../core/log/omnipaxos/model/ballot.ts';
+import { withNewestLog } from '../../../core/log/omnipaxos/model/newest-log.ts';
 import type { Connector } from '../../../core/client/dispatch/connector.ts';
 import { wrongCall } from '../../../core/client/kv/program-error.ts';
 import { askStatus, connectorOf, type Progress } from './node-contact.ts';
@@ -49,18 +49,14 @@ function clusterStatusOf(
     const lag = appliedIdx === undefined ? undefined : all[0]!.appliedIdx - appliedIdx;
     return { id, appliedIdx, lag };
   };
-  // A node may hold acknowledged commands that it does not know to be decided. So the order is that
-  // in which a new leader would adopt the logs.
-  const byLog = all.every(({ log }) => log !== undefined)
-    ? all.toSorted((a, b) => compareLogs(b.log!, a.log!))
-    : all;
-  // If fewer than half of the members answer, none of them may have accepted the round that decided an
-  // entry. A node that has fetched such entries is then ahead of the best log.
-  const [best] = byLog;
-  const isOutdone = best?.log !== undefined && all[0]!.appliedIdx > best.log.acceptedIdx;
+  // A node of 0.11.0 does not report its log.
+  const hasLogs = all.length > 0 && all.every(({ log }) => log !== undefined);
+  const newest = hasLogs
+    ? withNewestLog(all, ({ log, appliedIdx }) => ({ ...log!, decidedIdx: appliedIdx }))
+    : all[0];
   return {
     leader: all.find(({ isServing }) => isServing)?.pid,
-    newest: (isOutdone ? all[0] : best)?.pid,
+    newest: newest?.pid,
     members: members.map(describe),
   };
 }
