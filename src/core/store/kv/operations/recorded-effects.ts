@@ -38,7 +38,7 @@ export function piecesOf(effects: readonly RecordedEffect[]): EffectsPiece[] {
 }
 
 export function effectsOf(whole: Uint8Array): readonly RecordedEffect[] {
-  return effectsField.read(new ByteReader(whole));
+  return withLastIdxs(effectsField.read(new ByteReader(whole)));
 }
 
 /** Joins the pieces of the log, which an election may have cut off and a snapshot may have begun. */
@@ -54,7 +54,7 @@ export class PieceJoiner {
     if (whole !== bytes) whole.set(bytes, offset);
     if (offset + bytes.length < totalBytes) return undefined;
     this.#whole = undefined;
-    return withLastIdxs(effectsOf(whole));
+    return effectsOf(whole);
   }
 }
 
