@@ -201,7 +201,7 @@ export class RedisCheck {
     }
     const model = new RedisModel(keys, readOnly);
     results.forEach((result, at) => {
-      if (this.lacksMemory(result)) return;
+      if (this.lacksMemory(result) || meetsExpiredKey(units[at]!, result, keys)) return;
       if (isOfReplacement(units[at]!)) {
         this.#replacement.onRead(units[at]!, sinceIdx, textOf(result));
         return;
@@ -506,6 +506,16 @@ function modelOfStream(stream: Stream): ModelStream {
       ]),
     },
   };
+}
+
+/** Whether a read has failed because a full disk cannot remove a key or field that has a TTL (V21). */
+function meetsExpiredKey({ commands }: Unit, result: UnitResult, keys: ModelKeys): boolean {
+  if (result.kind !== 'discarded' || !/^MISCONF .*expired key/.test(result.error)) return false;
+  return commands.flat().some((key) => {
+    const { value, ttl } = keys.get(key) ?? {};
+    const fields = value?.type === 'hash' ? [...value.fields.values()] : [];
+    return ttl !== undefined || fields.some((field) => field.ttl !== undefined);
+  });
 }
 
 function textOf(result: UnitResult): string {
