@@ -6,18 +6,25 @@ import { RandomRun } from './random-run.ts';
 
 const warnings = collectWarnings();
 
-it('servers agree, catch up and raise no false alarm under random faults (Z11 to Z14)', async () => {
-  const seen = new Set<string>();
-  for (let seed = 1; seed <= sweep({ part: 12, whole: 1_000 }); seed++) {
-    const run = new RandomRun(seed);
-    await expect(run.run(), `seed ${seed}`).resolves.toBeUndefined();
-    // A first member may really be down for a while before the cluster is founded.
-    const alarms = warnings.filter((text) => !text.includes('waits for all first members'));
-    expect(alarms, `seed ${seed}`).toEqual([]);
-    for (const [name, count] of Object.entries(run.counts)) if (count > 0) seen.add(name);
-  }
-  expect([...seen].sort()).toEqual(['changes', 'crashes', 'installations', 'trims']);
-});
+const SEEDS_PER_TEST = sweep({ part: 12, whole: 50 });
+const length = sweep({ part: 1, whole: 20 });
+const firstSeeds = Array.from({ length }, (_, at) => 1 + SEEDS_PER_TEST * at);
+
+it.each(firstSeeds)(
+  'servers agree and raise no false alarm (Z11 to Z14): seed %i',
+  async (first) => {
+    const seen = new Set<string>();
+    for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
+      const run = new RandomRun(seed);
+      await expect(run.run(), `seed ${seed}`).resolves.toBeUndefined();
+      // A first member may really be down for a while before the cluster is founded.
+      const alarms = warnings.filter((text) => !text.includes('waits for all first members'));
+      expect(alarms, `seed ${seed}`).toEqual([]);
+      for (const [name, count] of Object.entries(run.counts)) if (count > 0) seen.add(name);
+    }
+    expect([...seen].sort()).toEqual(['changes', 'crashes', 'installations', 'trims']);
+  },
+);
 
 it.each<[string, (body: Sent['body']) => object | false, RegExp]>([
   [
