@@ -15,6 +15,8 @@ const OVERCOUNTED_BYTES = 2_048;
  * which is at most this much for a job and its new key.
  */
 const TAKEN_BYTES = 1_024;
+/** The log does not show where a round begins, so this many earlier batches count as unapplied. */
+const UNAPPLIED_BATCHES = 8;
 
 /** The leader counts a command's growth as the quota does, and a victim as what it really frees (G37). */
 export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCounter): void {
@@ -22,12 +24,14 @@ export function checkEvictions(log: DecidedLog, plan: GatewayPlan, marks: MarkCo
   if (cache === undefined) return;
   const allowanceBytes = mayBeFull ? OVERCOUNTED_BYTES : 0;
   const memoryBytes = cache.limit === 'memory' ? cache.limitBytes - allowanceBytes : Infinity;
-  for (const entry of log.entries) {
-    const { index, useBefore, useAfter, quotaBytes, steps, takenCount, recordBytes } = entry;
+  for (const [at, entry] of log.entries.entries()) {
+    const { index, useBefore, useAfter, quotaBytes, steps, takenCount } = entry;
     let before = useBefore;
     // The store counts the growth of a native key only at the end of the entry.
     const lateBytes = Math.max(0, useAfter.quota - (steps.at(-1)?.use ?? before).quota);
-    // A gateway's record takes memory, so it counts as growth, although the usage leaves it out.
+    // A gateway's record takes memory, so it counts as growth until it is applied, although the usage leaves it out.
+    const unapplied = log.entries.slice(Math.max(0, at - UNAPPLIED_BATCHES), at + 1);
+    const recordBytes = unapplied.reduce((sum, each) => sum + each.recordBytes, 0);
     const hiddenBytes = lateBytes + takenCount * TAKEN_BYTES + recordBytes;
     let [quota, memory] = [before.quota + hiddenBytes, before.memory + hiddenBytes];
     for (const { evictedKey, use } of steps) {
