@@ -34,7 +34,8 @@ export function rivalOf(world: World, ballot: Ballot): Ballot | undefined {
 
 /**
  * Stops the nodes with corrupted data, which may exit at any time, and waits for a leader that
- * stays. If priorities move the leader, only the preferred node stays.
+ * stays. If priorities move the leader, only the preferred node stays, or a leader that the nemesis
+ * has asked to hand over to itself (E19).
  */
 export function awaitStableLeader(world: World, plan: RunPlan): SimulatedNode | undefined {
   const roundMs = roundMsOf(plan);
@@ -46,11 +47,11 @@ export function awaitStableLeader(world: World, plan: RunPlan): SimulatedNode | 
   const priorityOf = ({ pid }: SimulatedNode): number =>
     plan.preference === undefined ? 0 : (plan.cluster.leaderPriorities[pid - 1] ?? 0);
   const topPriority = Math.max(...liveMembers(world).map(priorityOf));
+  const mayStay = (node: SimulatedNode): boolean =>
+    priorityOf(node) === topPriority || node.replica.preferredLeader?.state === 'overridden';
   const untilUs = world.queue.nowUs + SETTLE_MS * 1_000;
   while (world.queue.nowUs < untilUs && world.violation === undefined) {
-    const leader = liveMembers(world).find(
-      (node) => isServing(node) && priorityOf(node) === topPriority,
-    );
+    const leader = liveMembers(world).find((node) => isServing(node) && mayStay(node));
     const ballot = leader?.consensus.getPromise();
     runFor(world, STABLE_ROUNDS * roundMs);
     if (ballot !== undefined && rivalOf(world, ballot) === undefined) return leader;
