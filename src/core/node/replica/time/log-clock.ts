@@ -300,6 +300,9 @@ export class LogClock {
     this.#mayAppend = false;
     if (!this.#isOpen()) return undefined;
     this.#grace.onOpen(logMs);
+    // A clock entry from before a stall may start a ticket's TTL, which shows only once it is applied.
+    const isUnapplied = this.#options.stateMachine.appliedIdx < this.#appendedIdx;
+    if (isUnapplied && this.#grace.hasStallAfter(this.#appendedMs)) return undefined;
     this.#mayAppend = !this.#grace.forbids(logMs);
     return this.#mayAppend ? logMs : undefined;
   }

@@ -71,6 +71,10 @@ export class RenewalGrace {
     this.#wasRejected = true;
   }
 
+  hasStallAfter(logMs: number): boolean {
+    return (this.#stalls.at(-1)?.endMs ?? -Infinity) > logMs;
+  }
+
   /** Whether a clock entry with this time must wait for renewals. */
   forbids(logMs: number): boolean {
     const last = this.#stalls.at(-1);
