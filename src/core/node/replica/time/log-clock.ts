@@ -301,8 +301,7 @@ export class LogClock {
     if (!this.#isOpen()) return undefined;
     this.#grace.onOpen(logMs);
     // A clock entry from before a stall may start a ticket's TTL, which shows only once it is applied.
-    const isUnapplied = this.#options.stateMachine.appliedIdx < this.#appendedIdx;
-    if (isUnapplied && this.#grace.hasStallAfter(this.#appendedMs)) return undefined;
+    if (this.#isPending() && this.#grace.hasStallAfter(this.#appendedMs)) return undefined;
     this.#mayAppend = !this.#grace.forbids(logMs);
     return this.#mayAppend ? logMs : undefined;
   }
